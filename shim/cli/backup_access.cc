@@ -5,20 +5,31 @@
 
 namespace keelson::cli {
 
-absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys) {
-  url_ = flags.is_set("backup-url") ? flags.text("backup-url")
+std::string backup_url(const FlagValues& flags) {
+  return flags.is_set("backup-url") ? flags.text("backup-url")
                                     : process_environment("ETCD_BACKUP_URL");
+}
+
+crypt::KeyManagerOptions encryption_options(const FlagValues& flags) {
+  return {.file = flags.text("encryption-config"),
+          .storage_prefix = flags.text("encryption-prefix")};
+}
+
+absl::Status BackupAccess::open_without_backup() {
+  KEELSON_RETURN_IF_ERROR(runtime_.start());
+  progress_.emplace(runtime_.base().clock);
+  return absl::OkStatus();
+}
+
+absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys) {
+  url_ = backup_url(flags);
   if (url_.empty()) return usage_error("--backup-url is required");
   if (const absl::Status status = objects::check_url(url_); !status.ok())
     return usage_error("--backup-url: " + base::error_text(status));
-  KEELSON_RETURN_IF_ERROR(runtime_.start());
+  KEELSON_RETURN_IF_ERROR(open_without_backup());
   KEELSON_ASSIGN_OR_RETURN(objects_, objects::open_store(url_, runtime_.base(), find_variable));
-  progress_.emplace(runtime_.base().clock);
   backup::ReaderOptions options;
-  if (with_keys) {
-    options.encryption.file = flags.text("encryption-config");
-    options.encryption.storage_prefix = flags.text("encryption-prefix");
-  }
+  if (with_keys) options.encryption = encryption_options(flags);
   if (std::string directory = process_environment("TMPDIR"); !directory.empty())
     options.temp_dir = std::move(directory);
   options.progress = std::bind_front(&BackupAccess::show_progress, this);
@@ -33,7 +44,7 @@ void BackupAccess::show_progress(const std::string& what, uint64_t done, uint64_
 
 absl::Status BackupAccess::finish(const absl::Status& status) {
   progress_->end();
-  return base::with_context(url_, status);
+  return url_.empty() ? status : base::with_context(url_, status);
 }
 
 }  // namespace keelson::cli

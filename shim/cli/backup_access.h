@@ -12,22 +12,29 @@
 
 namespace keelson::cli {
 
+// That of --backup-url or ETCD_BACKUP_URL, or "".
+std::string backup_url(const FlagValues& flags);
+// From --encryption-config and --encryption-prefix.
+crypt::KeyManagerOptions encryption_options(const FlagValues& flags);
+
 class BackupAccess {
  public:
   // Reads --backup-url and, if `with_keys`, --encryption-config and --encryption-prefix. Does not
   // contact the destination.
   absl::Status open(const FlagValues& flags, bool with_keys);
+  // For a command that reads something else this time. There is then no reader().
+  absl::Status open_without_backup();
 
-  // All REQUIRE: open() succeeded.
+  // All REQUIRE: one of those succeeded.
   Runtime& runtime() { return runtime_; }
   backup::BackupReader& reader() { return *reader_; }
   ProgressLine& progress() { return *progress_; }
   // `status` with the URL as its context, after erasing the progress line.
   absl::Status finish(const absl::Status& status);
-
- private:
+  // A backup::ProgressFn.
   void show_progress(const std::string& what, uint64_t done, uint64_t total);
 
+ private:
   Runtime runtime_;
   std::string url_;
   std::unique_ptr<objects::ObjectStore> objects_;

@@ -10,15 +10,6 @@ namespace keelson::cli {
 
 namespace {
 
-constexpr Flag kBackupUrl = {
-    "backup-url", "URL",
-    "The server's --backup-url: a directory or s3://BUCKET/PREFIX. Defaults to ETCD_BACKUP_URL."};
-constexpr Flag kTimeline = {"timeline", "NAME", "Use only this timeline."};
-constexpr Flag kBackupKeys = {"encryption-config", "FILE",
-                              "EncryptionConfiguration with the keys of an encrypted backup."};
-constexpr Flag kBackupPrefix = {"encryption-prefix", "PREFIX", "The server's --encryption-prefix.",
-                                "/registry"};
-
 constexpr Flag kListFlags[] = {kBackupUrl, kTimeline, kWriteOut};
 constexpr Flag kVerifyFlags[] = {kBackupUrl, kTimeline, kBackupKeys, kBackupPrefix, kWriteOut};
 
@@ -75,6 +66,9 @@ constexpr Flag kRestoreFlags[] = {
     {"dry-run", "", "Show which keys would be written into the running server."},
     {"skip-existing", "", "Only create the keys that the running server lacks."},
     {"prune", "", "Also delete the keys of --prefix or --namespace that the backup lacks."},
+    kSnapshotFile,
+    kSkipHashCheck,
+    kApiServerKeys,
     kEndpointsToChange,
     kEndpoint,
     kWriteOut,
@@ -139,7 +133,9 @@ constexpr Command kBackupCommands[] = {
          "usable only after it has been read back and verified. What is encrypted in the backup is "
          "encrypted in the new store.\n"
          "With --prefix, --only-key or --namespace, creates or replaces keys in a running server, "
-         "and deletes none without --prune.\n"
+         "and deletes none without --prune. It skips the writes that would destroy a live "
+         "Kubernetes object or volume, and then exits with 1. It does not pause Kubernetes' "
+         "controllers, as `keelson undo` does.\n"
          "STORE is one of:",
      .terms = kRestoreStores,
      .flags = kRestoreFlags,

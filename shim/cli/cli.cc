@@ -28,7 +28,8 @@ absl::Status run_command(CommandTable table, const Command& command,
       return usage_error("unknown command " + base::mask_url(arguments[0]));
     arguments = arguments.first(1);  // a group ignores whatever follows --help
   }
-  KEELSON_ASSIGN_OR_RETURN(const FlagValues flags, FlagValues::parse(command.flags, arguments));
+  KEELSON_ASSIGN_OR_RETURN(const FlagValues flags,
+                           FlagValues::parse(command.flags, arguments, command.takes_operands));
   if (flags.boolean("help")) {
     print_result(command_help(table, command));
     return absl::OkStatus();

@@ -7,6 +7,7 @@
 #include "shim/cli/encryption.h"
 #include "shim/cli/inspect.h"
 #include "shim/cli/migrate.h"
+#include "shim/cli/undo_commands.h"
 
 namespace keelson::cli {
 
@@ -152,7 +153,8 @@ constexpr Command kCommands[] = {
 CommandTable command_table() {
   static const auto* const kAll = [] {
     auto* all = new std::vector<Command>();
-    for (CommandTable part : {CommandTable(kCommands), backup_commands(), diagnostics_commands()})
+    for (CommandTable part :
+         {CommandTable(kCommands), backup_commands(), undo_commands(), diagnostics_commands()})
       all->insert(all->end(), part.begin(), part.end());
     return all;
   }();

@@ -24,6 +24,7 @@ struct Command {
   std::string_view description = {};   // one paragraph per line
   std::span<const Term> terms = {};    // follow the description
   std::span<const Flag> flags = {};
+  bool takes_operands = false;  // see FlagValues::operands()
   // Runs on the main thread before any other starts. The dispatcher prints the error message,
   // unless it is empty, and exits with 2 for a usage_error(), otherwise 1. Null for a group of
   // commands.

@@ -55,7 +55,7 @@ inline constexpr Flag kJwt =
     secret_flag("auth-jwt-token", "TOKEN",
                 "Token to send instead of logging in. Defaults to ETCDCTL_AUTH_JWT_TOKEN.");
 inline constexpr Flag kWriteOut = {"write-out", "table|json",
-                                   "Output format. Short forms: -w and -o.", "table"};
+                                   "Output format. Other forms: --output, -w and -o.", "table"};
 
 // See endpoint.h. A command lists kEndpoint and one of the two forms of --endpoints.
 inline constexpr Flag kEndpoint = {"endpoint", "URL", "Like --endpoints with one URL.",
@@ -72,6 +72,23 @@ inline constexpr Flag kEndpointsToChange = {
     "credentials."};
 inline constexpr Flag kCluster = {"cluster", "",
                                   "Run against every member in the cluster's member list."};
+
+inline constexpr Flag kBackupUrl = {
+    "backup-url", "URL",
+    "The server's --backup-url: a directory or s3://BUCKET/PREFIX. Defaults to ETCD_BACKUP_URL."};
+inline constexpr Flag kTimeline = {"timeline", "NAME", "Use only this timeline."};
+inline constexpr Flag kBackupKeys = {
+    "encryption-config", "FILE", "EncryptionConfiguration with the keys of an encrypted backup."};
+inline constexpr Flag kBackupPrefix = {"encryption-prefix", "PREFIX",
+                                       "The server's --encryption-prefix.", "/registry"};
+
+// See past_access.h.
+inline constexpr Flag kSnapshotFile = {
+    "snapshot", "FILE",
+    "Read this snapshot of etcd or Keelson instead of a backup. It has no times."};
+inline constexpr Flag kApiServerKeys = {
+    "encryption-provider-config", "FILE",
+    "kube-apiserver's EncryptionConfiguration, to read the objects that it has encrypted."};
 
 // For a command that calls endpoint_target().
 inline constexpr Flag kEndpointFlags[] = {

@@ -28,19 +28,25 @@ absl::Status check_value(const Flag& flag, const std::string& value) {
 }  // namespace
 
 absl::StatusOr<FlagValues> FlagValues::parse(std::span<const Flag> flags,
-                                             std::span<const std::string> arguments) {
+                                             std::span<const std::string> arguments,
+                                             bool takes_operands) {
   FlagValues out;
   out.flags_ = flags;
   const Flag* previous = nullptr;
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     // A stray word after credentials is probably a password, or a part of one.
+    const bool follows_secret = previous != nullptr && previous->secret;
     const auto shown = [&](const std::string& text) {
-      return previous != nullptr && previous->secret ? "after --" + std::string(previous->name)
-                                                     : text;
+      return follows_secret ? "after --" + std::string(previous->name) : text;
     };
-    if (!argument.starts_with("-"))
-      return usage_error("unexpected argument " + shown(base::mask_url(argument)));
+    if (!argument.starts_with("-")) {
+      const bool may_be_password = follows_secret && argument.find('/') == std::string::npos;
+      if (!takes_operands || may_be_password)
+        return usage_error("unexpected argument " + shown(base::mask_url(argument)));
+      out.operands_.push_back(argument);
+      continue;
+    }
     const size_t equals = argument.find('=');
     const std::string name = argument.substr(0, equals);
     const Flag* flag = out.find(name.substr(name.starts_with("--") ? 2 : 1));
@@ -68,7 +74,8 @@ std::string FlagValues::text(std::string_view name) const {
 
 const Flag* FlagValues::find(std::string_view name) const {
   if (name == "h" || name == kHelpFlag.name) return &kHelpFlag;
-  if (name == "w" || name == "o") name = "write-out";
+  if (name == "w" || name == "o" || name == "output") name = "write-out";
+  if (name == "n") name = "namespace";
   const auto found = std::ranges::find(flags_, name, &Flag::name);
   return found == flags_.end() ? nullptr : &*found;
 }

@@ -35,11 +35,12 @@ inline constexpr Flag kHelpFlag = {"help", "", "Print help and exit. Short form:
 
 class FlagValues {
  public:
-  // Accepts --flag=value and --flag value, with one or two dashes, -h for --help and -w or -o for
-  // --write-out. text() gives the last occurrence. Fails with a usage error. `flags` outlives the
-  // result.
+  // Accepts --flag=value and --flag value, with one or two dashes, -h for --help, -n for
+  // --namespace, and -w, -o or --output for --write-out. text() gives the last occurrence. Fails
+  // with a usage error. `flags` outlives the result.
   static absl::StatusOr<FlagValues> parse(std::span<const Flag> flags,
-                                          std::span<const std::string> arguments);
+                                          std::span<const std::string> arguments,
+                                          bool takes_operands = false);
 
   bool is_set(std::string_view name) const { return values_.contains(name); }
   // The value given, or the default. REQUIRES: the command has this flag.
@@ -49,12 +50,15 @@ class FlagValues {
     return is_set(name) ? values_.at(name) : std::vector<std::string>();
   }
   bool boolean(std::string_view name) const { return text(name) == "true"; }
+  // The arguments that belong to no flag.
+  const std::vector<std::string>& operands() const { return operands_; }
 
  private:
   const Flag* find(std::string_view name) const;
 
   std::span<const Flag> flags_;
   std::map<std::string_view, std::vector<std::string>> values_;
+  std::vector<std::string> operands_;
 };
 
 // REQUIRES: the command has --write-out.

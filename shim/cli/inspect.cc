@@ -6,22 +6,12 @@
 #include "shim/cli/inspect_report.h"
 #include "shim/cli/output.h"
 #include "shim/cli/password_prompt.h"
+#include "shim/cli/past_access.h"
 #include "shim/cli/progress_line.h"
 #include "shim/cli/runtime.h"
 #include "shim/cli/store_access.h"
 
 namespace keelson::cli {
-
-namespace {
-
-absl::Status read_keys(const InspectFlags& flags, base::FileSystem& files,
-                       crypt::Configuration& out) {
-  crypt::Wiped text;
-  KEELSON_RETURN_IF_ERROR(crypt::read_configuration_file(files, flags.keys_file, text));
-  return crypt::read_configuration(text.text, flags.storage_prefix, out);
-}
-
-}  // namespace
 
 absl::Status run_inspect(const FlagValues& values) {
   KEELSON_ASSIGN_OR_RETURN(InspectFlags flags, parse_inspect_flags(values, process_environment));
@@ -31,8 +21,8 @@ absl::Status run_inspect(const FlagValues& values) {
   const migrate::Parts parts = runtime.parts();
   std::optional<crypt::Configuration> keys;
   if (!flags.keys_file.empty()) {
-    KEELSON_RETURN_IF_ERROR(base::with_context("--keys " + flags.keys_file,
-                                               read_keys(flags, parts.files, keys.emplace())));
+    KEELSON_ASSIGN_OR_RETURN(
+        keys, read_configuration_flag(values, "keys", flags.storage_prefix, parts.files));
   }
   KEELSON_RETURN_IF_ERROR(configure_access(flags.source, flags.source_client));
   ProgressLine line(parts.clock);

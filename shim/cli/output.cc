@@ -12,6 +12,10 @@ void print_result(const std::string& text) {
   std::fputs(text.c_str(), stdout);
 }
 
+void flush_results() {
+  std::fflush(stdout);
+}
+
 void print_message(const std::string& line) {
   print_to_stderr(config::masked(line) + "\n");
 }

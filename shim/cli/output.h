@@ -6,6 +6,8 @@
 namespace keelson::cli {
 
 void print_result(const std::string& text);
+// So that they precede what stderr gets next, also in a pipe.
+void flush_results();
 // Writes a line to stderr, with passwords masked.
 void print_message(const std::string& line);
 // Writes `text` unchanged.

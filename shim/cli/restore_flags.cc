@@ -6,7 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "api/base/utf8.h"
-#include "api/kubernetes/keys.h"
+#include "shim/cli/past_access.h"
 #include "shim/cli/store_flags.h"
 #include "shim/config/text.h"
 #include "shim/config/url.h"
@@ -21,22 +21,6 @@ absl::StatusOr<int64_t> parse_count(const FlagValues& values, const std::string&
   if (absl::SimpleAtoi(values.text(name), &out) && out >= min && out <= INT64_MAX / 10) return out;
   return usage_error("--" + name + " must be an integer of at least " + std::to_string(min) +
                      ", not " + config::quoted(values.text(name)));
-}
-
-absl::StatusOr<backup::Target> parse_restore_target(const FlagValues& values) {
-  backup::Target out;
-  if (values.is_set("to-time") && values.is_set("to-revision"))
-    return usage_error("--to-time and --to-revision cannot be used together");
-  if (values.is_set("to-revision")) {
-    KEELSON_ASSIGN_OR_RETURN(out.revision, parse_count(values, "to-revision", 1));
-  }
-  if (!values.is_set("to-time")) return out;
-  std::string text = values.text("to-time");
-  if (text.size() > 10 && text[10] == ' ') text[10] = 'T';  // as `date --rfc-3339` prints it
-  if (absl::ParseTime(absl::RFC3339_full, text, &out.time.emplace(), nullptr)) return out;
-  return usage_error(
-      "--to-time must be RFC 3339 with a time zone, such as 2026-01-31T14:05:00Z, not " +
-      config::quoted(values.text("to-time")));
 }
 
 absl::Status reject_flags(const FlagValues& values, std::initializer_list<const char*> names,
@@ -122,13 +106,11 @@ absl::StatusOr<migrate::Options> parse_restore_destination(const FlagValues& val
   return out;
 }
 
-absl::StatusOr<backup::KeyOptions> parse_key_options(const FlagValues& values) {
-  const std::string& etcd_prefix =
-      values.text(values.is_set("etcd-prefix") ? "etcd-prefix" : "encryption-prefix");
-  backup::KeyOptions out{values.all("prefix"),      values.all("only-key"),
-                         values.all("namespace"),   kubernetes::storage_root(etcd_prefix),
-                         values.boolean("dry-run"), values.boolean("skip-existing"),
-                         values.boolean("prune")};
+absl::StatusOr<undo::KeyOptions> parse_key_options(const FlagValues& values) {
+  undo::KeyOptions out{values.all("prefix"),      values.all("only-key"),
+                       values.all("namespace"),   storage_root(values),
+                       values.boolean("dry-run"), values.boolean("skip-existing"),
+                       values.boolean("prune")};
   if (out.prune && out.prefixes.empty() && out.namespaces.empty())
     return usage_error("--prune requires --prefix or --namespace");
   if (out.prune && out.skip_existing)
@@ -148,6 +130,28 @@ absl::StatusOr<backup::KeyOptions> parse_key_options(const FlagValues& values) {
 
 }  // namespace
 
+std::optional<absl::Time> parse_time(std::string text) {
+  if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
+  absl::Time out;
+  if (!absl::ParseTime(absl::RFC3339_full, text, &out, nullptr)) return std::nullopt;
+  return out;
+}
+
+absl::StatusOr<backup::Target> parse_restore_target(const FlagValues& values) {
+  backup::Target out;
+  if (values.is_set("to-time") && values.is_set("to-revision"))
+    return usage_error("--to-time and --to-revision cannot be used together");
+  if (values.is_set("to-revision")) {
+    KEELSON_ASSIGN_OR_RETURN(out.revision, parse_count(values, "to-revision", 1));
+  }
+  if (!values.is_set("to-time")) return out;
+  out.time = parse_time(values.text("to-time"));
+  if (out.time) return out;
+  return usage_error(
+      "--to-time must be RFC 3339 with a time zone, such as 2026-01-31T14:05:00Z, not " +
+      config::quoted(values.text("to-time")));
+}
+
 absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
                                                  const Environment& environment) {
   RestoreFlags out;
@@ -163,9 +167,11 @@ absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
     if (std::ranges::count(values.all(name), "") > 0)
       return usage_error("--" + name + " must not be empty");
     KEELSON_ASSIGN_OR_RETURN(out.keys, parse_key_options(values));
-    out.source.bump = 0;
   }
   if (out.keys) return out;
+  KEELSON_RETURN_IF_ERROR(reject_flags(values, {"snapshot"},
+                                       "requires --prefix, --only-key or --namespace; `keelson "
+                                       "migrate` creates a store from a snapshot"));
   KEELSON_RETURN_IF_ERROR(
       reject_flags(values, {"dry-run", "skip-existing", "prune", "endpoint", "endpoints"},
                    "requires --prefix, --only-key or --namespace"));

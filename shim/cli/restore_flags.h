@@ -4,17 +4,22 @@
 #include <optional>
 
 #include "backends/transfer/backup/restore/backup_source.h"
-#include "backends/transfer/backup/restore/key_restore.h"
 #include "backends/transfer/migrate/migrate.h"
+#include "backends/transfer/undo/live/key_restore.h"
 #include "shim/cli/client_flags.h"
 
 namespace keelson::cli {
 
 struct RestoreFlags {
   backup::RestoreOptions source;
-  migrate::Options destination;            // for a new store
-  std::optional<backup::KeyOptions> keys;  // or for a running server
+  migrate::Options destination;          // for a new store
+  std::optional<undo::KeyOptions> keys;  // or for a running server
 };
+
+// RFC 3339 with a zone, also as `date --rfc-3339` prints it.
+std::optional<absl::Time> parse_time(std::string text);
+// From --to-time and --to-revision.
+absl::StatusOr<backup::Target> parse_restore_target(const FlagValues& values);
 
 absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
                                                  const Environment& environment);

@@ -1,4 +1,4 @@
-#include "backends/transfer/backup/restore/key_checks.h"
+#include "backends/transfer/undo/live/key_checks.h"
 
 #include <algorithm>
 #include <map>
@@ -10,7 +10,7 @@
 #include "api/proto/diagnostics.pb.h"
 #include "api/proto/rpc.pb.h"
 
-namespace keelson::backup {
+namespace keelson::undo {
 namespace {
 
 // Follows the usage of the prefixes through the changes of a restore.
@@ -71,7 +71,7 @@ class QuotaForecast {
   std::map<std::string, Prefix> prefixes_;
 };
 
-absl::StatusOr<int64_t> size_in_server(const std::string& key, model::Channel& server) {
+absl::StatusOr<int64_t> size_in_server(const std::string& key, Server& server) {
   etcdserverpb::RangeRequest get;
   get.set_key(key);
   etcdserverpb::RangeResponse found;
@@ -81,20 +81,24 @@ absl::StatusOr<int64_t> size_in_server(const std::string& key, model::Channel& s
 
 }  // namespace
 
-absl::Status check_quotas(const migrate::State& state, const std::vector<std::string>& keys,
-                          const std::vector<ExtraKey>& extra, const KeyOptions& options,
-                          model::Channel& server) {
+absl::Status check_quotas(const migrate::State& past, const Plan& plan, bool removals_make_room,
+                          Server& server) {
+  std::vector<std::string> keys;
+  for (const Step& step : plan.steps) {
+    if (step.writes_value()) keys.push_back(step.key);
+  }
+  KEELSON_ASSIGN_OR_RETURN(model::Channel* const channel, server.channel());
   QuotaForecast forecast;
-  KEELSON_RETURN_IF_ERROR(forecast.fetch(keys, server));
+  KEELSON_RETURN_IF_ERROR(forecast.fetch(keys, *channel));
   if (forecast.empty()) return absl::OkStatus();
-  for (const ExtraKey& each : extra) {
-    KEELSON_ASSIGN_OR_RETURN(const int64_t old_bytes, size_in_server(each.key, server));
-    forecast.resize(each.key, old_bytes, 0);
+  for (const Step& step : plan.steps) {
+    if (step.action != Action::kRemove || !removals_make_room) continue;
+    KEELSON_ASSIGN_OR_RETURN(const int64_t old_bytes, size_in_server(step.key, server));
+    forecast.resize(step.key, old_bytes, 0);
   }
   for (const std::string& key : keys) {
     KEELSON_ASSIGN_OR_RETURN(const int64_t old_bytes, size_in_server(key, server));
-    if (old_bytes > 0 && options.skip_existing) continue;
-    KEELSON_RETURN_IF_ERROR(state.each_key({key, ""}, [&](const model::KeyValue& kv) {
+    KEELSON_RETURN_IF_ERROR(past.each_key({key, ""}, [&](const model::KeyValue& kv) {
       forecast.resize(key, old_bytes, std::ssize(key) + std::ssize(kv.value));
       return false;
     }));
@@ -103,18 +107,13 @@ absl::Status check_quotas(const migrate::State& state, const std::vector<std::st
 }
 
 absl::StatusOr<std::string> revision_warning(Revision point, const std::string& key,
-                                             model::Channel& server) {
-  etcdserverpb::RangeRequest get;
-  get.set_key(key);
-  get.set_count_only(true);
-  etcdserverpb::RangeResponse found;
-  KEELSON_RETURN_IF_ERROR(server.call(get, found));
-  if (found.header().revision() >= point) return "";
-  return absl::StrCat("the server's revision ", found.header().revision(),
-                      " is lower than the backup's ", point,
+                                             Server& server) {
+  KEELSON_ASSIGN_OR_RETURN(const Revision revision, server.revision(key));
+  if (revision >= point) return "";
+  return absl::StrCat("the server's revision ", revision, " is lower than the backup's ", point,
                       ", so a watch that resumes from the old store would miss changes without an "
                       "error; restart every client of these keys, including kubelets and "
                       "controllers, or first bump the revision (see restore.md)");
 }
 
-}  // namespace keelson::backup
+}  // namespace keelson::undo

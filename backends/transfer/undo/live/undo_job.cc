@@ -1,0 +1,256 @@
+#include "backends/transfer/undo/live/undo_job.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "api/base/waiter.h"
+#include "backends/transfer/undo/history/history.h"
+#include "backends/transfer/undo/live/key_checks.h"
+#include "backends/transfer/undo/live/plan_writer.h"
+#include "backends/transfer/undo/live/states.h"
+#include "backends/transfer/undo/plan/undo_scope.h"
+
+namespace keelson::undo {
+namespace {
+
+using kubernetes::ObjectKey;
+
+// Several times the default of --backup-archive-interval.
+constexpr base::Duration kArchiveWait = std::chrono::seconds(20);
+constexpr base::Duration kPollInterval = std::chrono::milliseconds(250);
+// Each kube-apiserver learns of the writes through its watches, and must serve a definition's
+// objects before the garbage collector asks for them.
+constexpr base::Duration kSettleTime = std::chrono::seconds(1);
+// A kubelet delays the restart of a static pod by up to five minutes.
+constexpr base::Duration kResumeWait = std::chrono::minutes(6);
+constexpr base::Duration kResumeHintAfter = std::chrono::seconds(20);
+
+std::string seconds_text(base::Duration time) {
+  return absl::StrCat(std::chrono::ceil<std::chrono::seconds>(time).count(), " s");
+}
+
+bool reaches(const Span& span, const backup::Target& target, Revision current) {
+  if (target.time) return span.last_time >= target.time;
+  return span.last >= std::min(target.revision.value_or(current), current);
+}
+
+}  // namespace
+
+UndoJob::UndoJob(UndoOptions options, UndoDependencies dependencies)
+    : options_(std::move(options)),
+      with_(std::move(dependencies)),
+      pause_(with_.server, with_.values, options_.root, with_.parts.random) {}
+
+absl::Status UndoJob::resolve_aliases() {
+  const std::string prefix = ObjectKey{options_.root, kubernetes::kDefinitions, "", ""}.key();
+  KEELSON_RETURN_IF_ERROR(
+      refresh_entries(with_.server, with_.values, {{prefix, model::prefix_end(prefix)}}, live_));
+  for (ObjectName& name : options_.names) {
+    if (kubernetes::is_built_in_type(name.type)) continue;
+    const std::string word = absl::AsciiStrToLower(name.type);
+    std::vector<std::string> resources;
+    for (const auto& [key, entry] : live_) {
+      if (entry.object == nullptr || !entry.object->definition) continue;
+      if (std::ranges::count(entry.object->definition->aliases, word) > 0)
+        resources.push_back(key.substr(prefix.size()));
+    }
+    if (resources.size() == 1) name.type = resources.front();
+  }
+  return absl::OkStatus();
+}
+
+// Otherwise the last deletion in the backup might be an earlier one of the same name.
+absl::StatusOr<std::vector<Span>> UndoJob::await_archive() {
+  KEELSON_ASSIGN_OR_RETURN(const Revision current, with_.server.revision(options_.root));
+  const base::MonotonicTime deadline = with_.parts.clock.now() + kArchiveWait;
+  for (bool is_first = true;; is_first = false) {
+    std::vector<std::string> unused;
+    KEELSON_ASSIGN_OR_RETURN(std::vector<Span> spans, with_.past.list_spans(unused));
+    if (!options_.waits_for_archive || reaches(spans.back(), options_.target, current))
+      return spans;
+    if (with_.parts.clock.now() >= deadline) {
+      with_.tell(absl::StrCat("warning: the backup ends at revision ", spans.back().last,
+                              ", but the server has reached ", current));
+      return spans;
+    }
+    if (is_first) with_.tell("Waiting for the backup to have the latest changes.");
+    base::Waiter().sleep(std::chrono::seconds(1));
+  }
+}
+
+absl::StatusOr<backup::Target> UndoJob::choose_target() {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<Span> spans, await_archive());
+  if (options_.target.revision || options_.target.time) return options_.target;
+  const auto is_in_named_namespace = [&](const ObjectName& name) {
+    return !name.is_namespace() && std::ranges::any_of(options_.names, [&](const auto& other) {
+      return other.is_namespace() && other.name == name.name_space;
+    });
+  };
+  Span moments{INT64_MAX, 0};
+  for (const ObjectName& name : options_.names) {
+    // It is named to be replaced, and may have been deleted long before or after its namespace.
+    if (is_in_named_namespace(name)) continue;
+    KEELSON_ASSIGN_OR_RETURN(
+        const Revision moment,
+        find_moment_before_deletion(with_.past, spans, name, options_.root, with_.values));
+    moments = {std::min(moments.first, moment), std::max(moments.last, moment)};
+  }
+  if (moments.first != moments.last) KEELSON_RETURN_IF_ERROR(check_one_moment(spans, moments));
+  return backup::Target{moments.first, std::nullopt};
+}
+
+// All objects go back to the earliest moment, which must not lose a change of a later one.
+absl::Status UndoJob::check_one_moment(const std::vector<Span>& spans, const Span& moments) {
+  KEELSON_ASSIGN_OR_RETURN(
+      const std::optional<Row> write,
+      find_first_write(with_.past, spans, moments,
+                       {.root = options_.root, .prefixes = {options_.root}}, with_.values));
+  if (!write) return absl::OkStatus();
+  return absl::FailedPreconditionError("the objects were deleted at different times, and " +
+                                       describe_key(write->key, options_.root) +
+                                       " was written in between; undo them one at a time");
+}
+
+absl::Status UndoJob::refresh_live(const KeyFilter& filter, ControllerPause* pause) {
+  const std::string end = model::prefix_end(options_.root);
+  LiveRange range{{options_.root, end}, filter};
+  if (pause != nullptr) range.keep_alive = [pause] { return pause->renew_if_due(); };
+  return refresh_entries(with_.server, with_.values, range, live_);
+}
+
+absl::Status UndoJob::read_states(const backup::Target& target, const KeyFilter& filter) {
+  state_.reset();
+  state_ = with_.make_state();
+  point_ = {};
+  KEELSON_RETURN_IF_ERROR(with_.past.load(target, filter, *state_, point_));
+  state_->settle();
+  KEELSON_ASSIGN_OR_RETURN(past_, read_entries(*state_, with_.values));
+  return refresh_live(filter, nullptr);
+}
+
+absl::StatusOr<std::string> UndoJob::find_key(const ObjectName& name) const {
+  std::set<std::string> keys, resources;
+  for (const Entries* entries : {&past_, &live_}) {
+    for (const auto& [key, entry] : *entries) {
+      const std::optional<ObjectKey> object = states().parse(key);
+      if (!object || !name.matches(*object)) continue;
+      keys.insert(key);
+      resources.insert(object->resource());
+    }
+  }
+  if (keys.size() == 1) return *keys.begin();
+  if (keys.empty()) {
+    return absl::NotFoundError(absl::StrCat("there is no ", name.describe(),
+                                            ", neither now nor at revision ", point_.revision,
+                                            " below ", options_.root));
+  }
+  return absl::FailedPreconditionError(name.type + " is ambiguous: write one of " +
+                                       absl::StrJoin(resources, ", "));
+}
+
+KeyFilter UndoJob::planned_keys() const {
+  return [this](std::string_view key) { return undo_reads(request_, options_.root, key); };
+}
+
+absl::Status UndoJob::prepare() {
+  KEELSON_RETURN_IF_ERROR(resolve_aliases());
+  KEELSON_ASSIGN_OR_RETURN(const backup::Target target, choose_target());
+  // Only the keys tell the resource of a name, and whether it has a namespace.
+  UndoRequest guess;
+  for (const ObjectName& name : options_.names)
+    guess.named.insert(
+        ObjectKey{options_.root, kubernetes::kNamespaces, "", name.name_space}.key());
+  const Selection named{.root = options_.root, .objects = options_.names};
+  KEELSON_RETURN_IF_ERROR(read_states(target, [&](std::string_view key) {
+    return undo_reads(guess, options_.root, key) || named.matches(key);
+  }));
+  for (const ObjectName& name : options_.names) {
+    KEELSON_ASSIGN_OR_RETURN(std::string key, find_key(name));
+    request_.named.insert(std::move(key));
+  }
+  if (reads_all_namespaces(request_, options_.root))
+    KEELSON_RETURN_IF_ERROR(read_states(target, planned_keys()));
+  const bool has_target = options_.target.revision || options_.target.time;
+  request_.mistake = has_target ? Mistake::kChange : Mistake::kDeletion;
+  KEELSON_RETURN_IF_ERROR(
+      mark_retired_keys(with_.server, with_.values, options_.root, live_, past_));
+  plan_ = plan_undo(states(), request_);
+  return absl::OkStatus();
+}
+
+absl::Status UndoJob::check_ready() {
+  KEELSON_ASSIGN_OR_RETURN(const PauseEvidence evidence, pause_.gather_evidence());
+  KEELSON_RETURN_IF_ERROR(options_.controllers_stopped ? judge_stopped(evidence)
+                                                       : judge_pause(evidence));
+  const absl::Status fits = check_quotas(*state_, plan_, false, with_.server);
+  if (absl::IsResourceExhausted(fits)) return fits;
+  // A user who may write these keys need not be root.
+  if (!fits.ok())
+    with_.tell("warning: the prefix quotas were not checked: " + base::error_text(fits));
+  return absl::OkStatus();
+}
+
+// The controllers have gone on since the first plan, and may have deleted more.
+absl::Status UndoJob::plan_again_and_write(absl::FunctionRef<void()> before_writing,
+                                           UndoOutcome& outcome) {
+  ControllerPause* const pause = options_.controllers_stopped ? nullptr : &pause_;
+  request_.confirmed = overwritten_by(plan_, live_);
+  KEELSON_RETURN_IF_ERROR(refresh_live(planned_keys(), pause));
+  plan_ = plan_undo(states(), request_);
+  std::vector<Write> writes;
+  for (const Step& step : plan_.steps) {
+    KEELSON_ASSIGN_OR_RETURN(writes.emplace_back(), prepare_write(step, *state_, live_));
+  }
+  KEELSON_ASSIGN_OR_RETURN(outcome.revision_before, with_.server.revision(options_.root));
+  before_writing();
+  const auto progress = [&](size_t done) { with_.progress("writing", done, writes.size()); };
+  KEELSON_ASSIGN_OR_RETURN(
+      outcome.conflicts,
+      write_plan({with_.server, with_.values, with_.parts.threads, pause, progress}, writes));
+  return absl::OkStatus();
+}
+
+absl::Status UndoJob::write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome) {
+  if (options_.controllers_stopped) return plan_again_and_write(before_writing, outcome);
+  paused_at_ = with_.parts.clock.now();
+  KEELSON_ASSIGN_OR_RETURN(const base::Duration last_term, pause_.take());
+  with_.tell("Pausing kube-controller-manager, which takes " + seconds_text(last_term) + ".");
+  absl::Status status = pause_.hold_for(last_term);
+  if (status.ok()) status = plan_again_and_write(before_writing, outcome);
+  if (status.ok()) status = pause_.hold_for(kSettleTime);
+  status.Update(pause_.release());
+  return status;
+}
+
+absl::Status UndoJob::await_controllers(UndoOutcome& outcome) {
+  const base::Clock& clock = with_.parts.clock;
+  const base::MonotonicTime released = clock.now();
+  for (bool has_hinted = false;; base::Waiter().sleep(kPollInterval)) {
+    KEELSON_ASSIGN_OR_RETURN(const bool have_resumed, pause_.have_resumed());
+    if (have_resumed) break;
+    if (clock.now() - released > kResumeWait) {
+      return absl::DeadlineExceededError(
+          "the objects are written, but no kube-controller-manager has resumed: start it");
+    }
+    if (clock.now() - released > kResumeHintAfter && !std::exchange(has_hinted, true))
+      with_.tell("kube-controller-manager has exited. If nothing restarts it, start it now.");
+  }
+  outcome.pause = clock.now() - paused_at_;
+  with_.tell("The controllers run again after " + seconds_text(*outcome.pause) +
+             ". Checking the objects in " + seconds_text(options_.check_time) + ".");
+  base::Waiter().sleep(options_.check_time);
+  return absl::OkStatus();
+}
+
+absl::Status UndoJob::check_survival(UndoOutcome& outcome) {
+  if (!options_.controllers_stopped) KEELSON_RETURN_IF_ERROR(await_controllers(outcome));
+  KEELSON_RETURN_IF_ERROR(refresh_live(planned_keys(), nullptr));
+  outcome.losses = find_losses(states(), plan_);
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::undo

@@ -1,0 +1,90 @@
+// One run of `keelson undo`: finds the moment, plans, writes while the controllers are paused, and
+// checks the result. The calls block. One thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backends/transfer/undo/history/selection.h"
+#include "backends/transfer/undo/live/controller_pause.h"
+#include "backends/transfer/undo/past/past.h"
+#include "backends/transfer/undo/plan/undo_plan.h"
+
+namespace keelson::undo {
+
+struct UndoOptions {
+  std::vector<ObjectName> names;  // at least one
+  std::string root;               // kube-apiserver's --etcd-prefix, from kubernetes::storage_root()
+  backup::Target target;          // neither a time nor a revision: before the last deletion
+  bool waits_for_archive = false;  // the past is a backup that the server is writing
+  bool controllers_stopped = false;
+  base::Duration check_time{0};  // how long the controllers run before the objects are checked
+};
+
+// The references outlive the job.
+struct UndoDependencies {
+  Past& past;
+  Server& server;
+  const ValueReader& values;
+  migrate::Parts parts;
+  std::function<std::unique_ptr<migrate::State>()> make_state;
+  std::function<void(const std::string& sentence)> tell;  // what it is doing or waiting for
+  backup::ProgressFn progress;
+};
+
+struct UndoOutcome {
+  Revision revision_before = 0;  // of the server, before the first write; 0 if none was tried
+  std::optional<base::Duration> pause;  // until a controller manager led again
+  std::vector<std::string> conflicts;   // keys that clients changed meanwhile
+  std::vector<std::string> losses;      // see find_losses()
+};
+
+class UndoJob {
+ public:
+  UndoJob(UndoOptions options, UndoDependencies dependencies);
+
+  // Writes nothing. NotFound if a name is in neither state.
+  absl::Status prepare();
+
+  // The following REQUIRE: prepare() succeeded.
+  const backup::RestoreReport& point() const { return point_; }
+  const UndoRequest& request() const { return request_; }
+  // write() plans again, and changes both.
+  const Plan& plan() const { return plan_; }
+  States states() const { return {past_, live_, options_.root}; }
+
+  // Fails like judge_pause(), judge_stopped() or check_quotas(). Writes nothing.
+  absl::Status check_ready();
+  // Calls `before_writing` once the final plan is made. Ends the pause, also after an error.
+  // REQUIRES: check_ready() succeeded.
+  absl::Status write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome);
+  // Waits for the controllers, and looks for the objects. REQUIRES: write() succeeded.
+  absl::Status check_survival(UndoOutcome& outcome);
+
+ private:
+  absl::Status resolve_aliases();
+  absl::StatusOr<std::vector<Span>> await_archive();
+  absl::StatusOr<backup::Target> choose_target();
+  absl::Status check_one_moment(const std::vector<Span>& spans, const Span& moments);
+  absl::Status read_states(const backup::Target& target, const KeyFilter& filter);
+  absl::Status refresh_live(const KeyFilter& filter, ControllerPause* pause);
+  absl::StatusOr<std::string> find_key(const ObjectName& name) const;
+  KeyFilter planned_keys() const;
+  absl::Status plan_again_and_write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome);
+  absl::Status await_controllers(UndoOutcome& outcome);
+
+  UndoOptions options_;
+  const UndoDependencies with_;
+  ControllerPause pause_;
+  base::MonotonicTime paused_at_;
+  std::unique_ptr<migrate::State> state_;
+  backup::RestoreReport point_;
+  Entries past_, live_;
+  UndoRequest request_;
+  Plan plan_;
+};
+
+}  // namespace keelson::undo

@@ -1,0 +1,304 @@
+#include "backends/transfer/undo/plan/checks.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "backends/transfer/undo/plan/derived.h"
+
+namespace keelson::undo {
+namespace {
+
+using kubernetes::Object;
+using kubernetes::ObjectKey;
+
+constexpr char kPassApiServerKeys[] = "pass its --encryption-provider-config";
+
+Finding found(Hazard hazard, std::string_view key, std::string reason) {
+  return {hazard, std::string(key), std::move(reason)};
+}
+
+// "" unless the object is a claim or a volume, and bound.
+std::string describe_use(const Object& object) {
+  if (!object.volume.empty()) return "it is bound to the volume " + object.volume;
+  if (!object.binding || object.binding->claim_uid.empty() || object.binding->released) return "";
+  return "it is bound to the claim " + object.binding->claim_name + " in " +
+         object.binding->claim_namespace;
+}
+
+bool keeps_binding(const Object& past, const Object& live) {
+  if (!past.binding || !live.binding) return past.volume == live.volume;
+  return past.binding->claim_uid == live.binding->claim_uid;
+}
+
+// kube-apiserver refuses the same change, because it could not read the objects of that version.
+std::optional<Finding> check_definition(std::string_view key, const Entry& past,
+                                        const Entry& live) {
+  const auto is_definition = [](const Entry& each) {
+    return each.object && each.object->definition;
+  };
+  if (!is_definition(past) || !is_definition(live)) return std::nullopt;
+  for (const std::string& version : live.object->definition->stored_versions) {
+    if (std::ranges::count(past.object->definition->stored_versions, version) > 0) continue;
+    return found(Hazard::kUnknownVersion, key,
+                 "objects have been stored in the version " + version + " since");
+  }
+  return std::nullopt;
+}
+
+std::optional<Finding> check_version(std::string_view key, const Object& past, const Object& live) {
+  const std::string use = describe_use(live);
+  if (past.uid != live.uid) {
+    return found(Hazard::kAnotherObject, key,
+                 "it was created again with another UID" + (use.empty() ? "" : ", and " + use));
+  }
+  if (!use.empty() && !keeps_binding(past, live)) return found(Hazard::kVolumeInUse, key, use);
+  if (past.progress != live.progress) {
+    return found(Hazard::kHasRun, key,
+                 live.node.empty() ? "it has run since, and would run again"
+                                   : "it has been scheduled to " + live.node + " since");
+  }
+  const bool loses_retention = past.binding && past.binding->erased_when_released && live.binding &&
+                               !live.binding->erased_when_released;
+  if (loses_retention)
+    return found(Hazard::kVolumeInUse, key, "its reclaim policy would no longer be Retain");
+  for (const std::string& finalizer : live.finalizers) {
+    // Its deletion ends, so the finalizer that kube-apiserver added for that has no more work.
+    if (live.terminating || std::ranges::count(past.finalizers, finalizer) > 0) continue;
+    return found(Hazard::kFinalizer, key, "it would lose the finalizer " + finalizer);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Checks::Checks(States states, const NamedKeys& named)
+    : states_(std::move(states)),
+      named_(named),
+      past_(states_.past, states_.root),
+      live_(states_.live, states_.root) {
+  for (const auto& [key, entry] : states_.live) {
+    if (entry.object == nullptr || !states_.parse(key)) continue;
+    for (const std::string& address : entry.object->addresses) live_users_.emplace(address, key);
+    if (entry.object->binding && !entry.object->binding->disk.empty())
+      live_users_.emplace(entry.object->binding->disk, key);
+  }
+}
+
+std::optional<Finding> Checks::check_own_replacement(std::string_view key) const {
+  const Entry &past = *find_entry(states_.past, key), &live = *find_entry(states_.live, key);
+  const std::optional<ObjectKey> object = states_.parse(key);
+  if (!object || live.is_plain_data()) return std::nullopt;
+  if (past.object != nullptr && live.object != nullptr)
+    return check_version(key, *past.object, *live.object);
+  const std::string cause =
+      std::string(", but kube-apiserver has encrypted it; ") + kPassApiServerKeys;
+  if (compare_identity(past, live) != Identity::kSame)
+    return found(Hazard::kUnreadable, key, "it may have been created again" + cause);
+  if (object->directory == kubernetes::kClaims || object->directory == kubernetes::kVolumes)
+    return found(Hazard::kUnreadable, key, "its volume may be in use" + cause);
+  return std::nullopt;
+}
+
+std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
+  const Entry& live = *find_entry(states_.live, key);
+  const std::optional<ObjectKey> object = states_.parse(key);
+  if (!object || live.is_plain_data()) return std::nullopt;
+  if (live.is_opaque()) {
+    return found(Hazard::kUnreadable, key,
+                 std::string("it may have a finalizer, but kube-apiserver has encrypted it; ") +
+                     kPassApiServerKeys);
+  }
+  const std::string use = describe_use(*live.object);
+  if (!live.object->finalizers.empty()) {
+    return found(Hazard::kFinalizer, key,
+                 "it has the finalizer " + live.object->finalizers.front() +
+                     (use.empty() ? "" : ", and " + use));
+  }
+  if (!use.empty()) return found(Hazard::kVolumeInUse, key, use);
+  if (!live.object->node.empty() && live.object->controller() == nullptr)
+    return found(Hazard::kHasRun, key, "it is on a node, and only `kubectl delete` lets it stop");
+  if (object->is_container())
+    return found(Hazard::kFinalizer, key, "its objects would stay behind without a finalizer");
+  return std::nullopt;
+}
+
+// The garbage collector honours finalizers, but they would delete the volume or the load balancer.
+// And one that the plan leaves alone for its other UID would be lost in both versions.
+bool Checks::is_worth_keeping(std::string_view dependent) const {
+  if (named_.contains(dependent)) return false;
+  if (derivation_of(states_.live, states_.root, dependent) != Derivation::kNone) return false;
+  const Entry &live = *find_entry(states_.live, dependent),
+              *past = find_entry(states_.past, dependent);
+  return !describe_use(*live.object).empty() || !live.object->finalizers.empty() ||
+         states_.parse(dependent)->is_container() || past != nullptr;
+}
+
+std::optional<Finding> Checks::check_dependents(std::string_view key) const {
+  std::vector<std::string_view> doomed = {key};
+  std::set<std::string_view> seen = {key};
+  for (size_t i = 0; i < doomed.size(); ++i) {
+    for (const std::string_view dependent : live_.dependents_of(doomed[i])) {
+      if (!seen.insert(dependent).second) continue;
+      doomed.push_back(dependent);
+      if (!is_worth_keeping(dependent)) continue;
+      return found(Hazard::kDependentInUse, key,
+                   "the garbage collector would then delete " + states_.describe(dependent) +
+                       ", which is not named");
+    }
+  }
+  return std::nullopt;
+}
+
+// What naming the object does not override comes first.
+std::optional<Finding> Checks::check_replacement(std::string_view key) const {
+  const Entry &past = *find_entry(states_.past, key), &live = *find_entry(states_.live, key);
+  if (std::optional<Finding> finding = check_definition(key, past, live)) return finding;
+  const bool ends_object = named_.contains(key) && compare_identity(past, live) != Identity::kSame;
+  const std::optional<Finding> finding = ends_object ? check_dependents(key) : std::nullopt;
+  return finding ? finding : check_own_replacement(key);
+}
+
+std::optional<Finding> Checks::check_removal(std::string_view key) const {
+  const std::optional<Finding> finding = check_dependents(key);
+  return finding ? finding : check_own_removal(key);
+}
+
+std::optional<Finding> Checks::check_unconfirmed_key(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  if (past.readability != Readability::kUnknown) return std::nullopt;
+  return found(Hazard::kRetiredKey, key,
+               "it is encrypted with the key " + past.api_server_key +
+                   ". If kube-apiserver no longer has that, listing its resource will fail; to "
+                   "check, " +
+                   kPassApiServerKeys);
+}
+
+std::optional<Finding> Checks::check_api_server_key(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  if (past.readability != Readability::kRejected) return std::nullopt;
+  const std::string cause = past.api_server_key.empty()
+                                ? "it is not encrypted, unlike the objects of its resource today"
+                                : "it is encrypted with the key " + past.api_server_key +
+                                      ", which kube-apiserver no longer uses";
+  return found(Hazard::kRetiredKey, key,
+               cause + ", so listing them could fail. Have kube-apiserver accept that, and " +
+                   kPassApiServerKeys);
+}
+
+std::string_view Checks::other_user(std::string_view key, const std::string& resource) const {
+  const std::optional<ObjectKey> object = states_.parse(key);
+  for (auto [user, end] = live_users_.equal_range(resource); object && user != end; ++user) {
+    if (user->second != key && states_.parse(user->second)->root == object->root)
+      return user->second;
+  }
+  return "";
+}
+
+std::optional<Finding> Checks::check_addresses(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  if (past.object == nullptr) return std::nullopt;
+  for (const std::string& address : past.object->addresses) {
+    const std::string_view user = other_user(key, address);
+    if (user.empty()) continue;
+    return found(Hazard::kAddressTaken, key,
+                 "its " + address + " is taken by " + states_.describe(user) +
+                     "; create it again from its manifest");
+  }
+  return std::nullopt;
+}
+
+const Entry* Checks::after_writes(std::string_view key) const {
+  const Entry* entry = find_entry(is_written(key) ? states_.past : states_.live, key);
+  return entry == nullptr || entry->is_terminating() ? nullptr : entry;
+}
+
+std::optional<Finding> Checks::check_containers(std::string_view key) const {
+  const std::optional<ObjectKey> object = states_.parse(key);
+  if (!object || find_entry(states_.past, key)->is_plain_data()) return std::nullopt;
+  for (const std::string& container : {object->namespace_key(), object->definition_key()}) {
+    if (container.empty() || after_writes(container) != nullptr) continue;
+    return found(Hazard::kContainerGone, key, states_.describe(container) + " is gone");
+  }
+  return std::nullopt;
+}
+
+std::optional<Finding> Checks::check_stored_version(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  const std::optional<ObjectKey> object = states_.parse(key);
+  const Entry* definition = object ? after_writes(object->definition_key()) : nullptr;
+  if (past.object == nullptr || definition == nullptr || definition->object == nullptr)
+    return std::nullopt;
+  const std::optional<kubernetes::Definition>& known = definition->object->definition;
+  if (!known || std::ranges::count(known->versions, past.object->version) > 0) return std::nullopt;
+  return found(Hazard::kUnknownVersion, key,
+               "its definition no longer has the version " + past.object->version +
+                   ", so listing its resource would fail");
+}
+
+bool Checks::changes_owners(std::string_view key) const {
+  const Entry &past = *find_entry(states_.past, key), *live = find_entry(states_.live, key);
+  if (live == nullptr || live->object == nullptr || past.object == nullptr) return false;
+  constexpr auto kUid = &kubernetes::OwnerReference::uid;
+  return !std::ranges::equal(past.object->owners, live->object->owners, {}, kUid, kUid);
+}
+
+bool Checks::owner_will_exist(std::string_view key, const kubernetes::OwnerReference& owner) const {
+  if (const std::string_view past = past_.find_owner(key, owner); is_written(past)) return true;
+  const std::string_view live = live_.find_owner(key, owner);
+  return !live.empty() && !is_written(live) && after_writes(live) != nullptr;
+}
+
+std::optional<Finding> Checks::check_owners(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  if (past.object == nullptr || past.object->owners.empty()) return std::nullopt;
+  const auto will_exist = [&](const auto& owner) { return owner_will_exist(key, owner); };
+  if (std::ranges::any_of(past.object->owners, will_exist)) return std::nullopt;
+  const kubernetes::OwnerReference& owner = past.object->owners.front();
+  return found(Hazard::kOwnerGone, key,
+               "its owner, the " + owner.kind + " " + owner.name +
+                   ", is gone or has another UID, so the garbage collector would delete it");
+}
+
+std::optional<Finding> Checks::check_volume(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  const std::optional<ObjectKey> object = states_.parse(key);
+  if (!object || past.object == nullptr || !past.object->binding) return std::nullopt;
+  const kubernetes::VolumeBinding& binding = *past.object->binding;
+  if (const std::string_view user = other_user(key, binding.disk); !user.empty())
+    return found(Hazard::kVolumeTaken, key, "its disk now belongs to " + states_.describe(user));
+  if (!binding.erased_when_released || binding.claim_uid.empty()) return std::nullopt;
+  const std::string claim_key =
+      ObjectKey{object->root, kubernetes::kClaims, binding.claim_namespace, binding.claim_name}
+          .key();
+  const Entry* claim = after_writes(claim_key);
+  if (claim != nullptr && (claim->object == nullptr || claim->object->uid == binding.claim_uid))
+    return std::nullopt;
+  return found(Hazard::kVolumeErased, key,
+               "its driver would erase it, because " + states_.describe(claim_key) + " is gone");
+}
+
+std::optional<Finding> Checks::check_claim(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  const std::optional<ObjectKey> object = states_.parse(key);
+  if (!object || past.object == nullptr || past.object->volume.empty()) return std::nullopt;
+  const std::string subject = "its volume " + past.object->volume;
+  const Entry* volume =
+      after_writes(ObjectKey{object->root, kubernetes::kVolumes, "", past.object->volume}.key());
+  if (volume == nullptr) {
+    return found(Hazard::kVolumeGone, key,
+                 subject + " is gone, so the claim will be Lost. Create a volume of that name " +
+                     "from a backup of its contents, or delete the claim");
+  }
+  if (volume->object == nullptr || !volume->object->binding) return std::nullopt;
+  const kubernetes::VolumeBinding& binding = *volume->object->binding;
+  if (!binding.claim_name.empty() && binding.claim_uid != past.object->uid) {
+    return found(Hazard::kVolumeTaken, key,
+                 subject + " belongs to another claim, " + binding.claim_name + " in " +
+                     binding.claim_namespace + ", so this one will be Lost");
+  }
+  if (!binding.released || !binding.erased_when_released) return std::nullopt;
+  return found(Hazard::kVolumeGone, key, subject + " is released, and may be erased already");
+}
+
+}  // namespace keelson::undo

@@ -1,0 +1,72 @@
+// What can go wrong with one write, as `undo` and `restore` both check it. Each check returns what
+// it has found, and the planner decides whether that leaves the write out. Pure.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "backends/transfer/undo/plan/ownership.h"
+#include "backends/transfer/undo/plan/plan.h"
+
+namespace keelson::undo {
+
+// Not thread-safe. The keys that it is given must be in the states that the check reads.
+class Checks {
+ public:
+  // `named` must outlive it.
+  Checks(States states, const NamedKeys& named);
+
+  const Ownership& past_ownership() const { return past_; }
+
+  // Whether replacing the live value by the past one destroys an object or a volume, directly or
+  // through the garbage collector.
+  std::optional<Finding> check_replacement(std::string_view key) const;
+  // Whether removing the live value does.
+  std::optional<Finding> check_removal(std::string_view key) const;
+  // Whether kube-apiserver would fail to decrypt the past value, and whether that is unknown.
+  std::optional<Finding> check_api_server_key(std::string_view key) const;
+  std::optional<Finding> check_unconfirmed_key(std::string_view key) const;
+  // Whether another Service has an address or a node port of the past one.
+  std::optional<Finding> check_addresses(std::string_view key) const;
+
+  // The following checks are about the state after the writes so far, which this records. Call it
+  // in the order of order.h.
+  void will_write(std::string_view key) { written_.emplace(key); }
+  bool is_written(std::string_view key) const { return written_.contains(key); }
+
+  // Whether the past object lacks its namespace or its definition.
+  std::optional<Finding> check_containers(std::string_view key) const;
+  // Whether its definition lacks the version in which it is stored.
+  std::optional<Finding> check_stored_version(std::string_view key) const;
+  // Whether the key is live, and has other owners there.
+  bool changes_owners(std::string_view key) const;
+  // Whether the garbage collector would delete it, because none of its owners exists.
+  std::optional<Finding> check_owners(std::string_view key) const;
+  // Whether the past volume would be erased, or be a second one for its disk.
+  std::optional<Finding> check_volume(std::string_view key) const;
+  // Whether the past claim would lack its volume. Call it after all writes are recorded.
+  std::optional<Finding> check_claim(std::string_view key) const;
+
+ private:
+  // Null if the key will be absent, or its object is being deleted.
+  const Entry* after_writes(std::string_view key) const;
+  bool owner_will_exist(std::string_view key, const kubernetes::OwnerReference& owner) const;
+  std::optional<Finding> check_own_replacement(std::string_view key) const;
+  std::optional<Finding> check_own_removal(std::string_view key) const;
+  // For a write that ends the live object.
+  std::optional<Finding> check_dependents(std::string_view key) const;
+  bool is_worth_keeping(std::string_view dependent) const;
+  // Another live object of the same cluster that has this address or disk; "" if there is none.
+  std::string_view other_user(std::string_view key, const std::string& resource) const;
+
+  const States states_;
+  const NamedKeys& named_;
+  const Ownership past_, live_;
+  std::multimap<std::string, std::string_view> live_users_;  // of addresses and disks
+  std::set<std::string, std::less<>> written_;
+};
+
+}  // namespace keelson::undo

@@ -1,0 +1,71 @@
+// What a plan knows of a key: no value, only what identifies it and ties it to others. Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "api/kubernetes/objects/object.h"
+#include "api/model/key_value.h"
+#include "backends/storage/crypt/config/configuration.h"
+
+namespace keelson::undo {
+
+// Whether kube-apiserver can read a value today.
+enum class Readability : uint8_t { kReadable, kUnknown, kRejected };
+
+struct Entry {
+  Revision create = 0, mod = 0;
+  uint64_t digest = 0;  // of the stored value; comparable within one process
+  // Null if the value is no Kubernetes object, or cannot be decrypted.
+  std::shared_ptr<const kubernetes::Object> object = nullptr;
+  // The key with which kube-apiserver has encrypted it, such as "aescbc:v1:key1"; "" if none.
+  std::string api_server_key = {};
+  Readability readability = Readability::kReadable;
+
+  // Whether it is an object of which nothing is known but its key.
+  bool is_opaque() const { return object == nullptr && !api_server_key.empty(); }
+  // Whether it is the data of another client than kube-apiserver.
+  bool is_plain_data() const { return object == nullptr && api_server_key.empty(); }
+  bool is_terminating() const { return object != nullptr && object->terminating; }
+};
+using Entries = std::map<std::string, Entry, std::less<>>;
+
+// Null if there is none.
+const Entry* find_entry(const Entries& entries, std::string_view key);
+
+// Whether two entries of one key are versions of the same object.
+enum class Identity : uint8_t {
+  kSame,
+  kOther,    // their UIDs differ
+  kUnknown,  // the key was deleted in between, and a UID cannot be read
+};
+Identity compare_identity(const Entry& past, const Entry& live);
+// Whether they are equal, or differ only in the object's status.
+bool has_same_content(const Entry& a, const Entry& b);
+
+// Sees through the encryption of kube-apiserver, if it has its configuration. Thread-safe.
+class ValueReader {
+ public:
+  // `api_server_keys` may be null, and must outlive the reader.
+  explicit ValueReader(const crypt::Configuration* api_server_keys) : keys_(api_server_keys) {}
+
+  const crypt::Configuration* api_server_keys() const { return keys_; }
+  // `value` itself, or a view of `buffer`. Nothing if it cannot be decrypted.
+  std::optional<std::string_view> plaintext(std::string_view key, std::string_view value,
+                                            std::string& buffer) const;
+  // Sets Entry::readability only if it has the configuration.
+  Entry read(const model::KeyValue& kv) const;
+
+ private:
+  const crypt::Configuration* const keys_;
+};
+
+// The value of Entry::api_server_key.
+std::string api_server_key_of(std::string_view value);
+
+}  // namespace keelson::undo

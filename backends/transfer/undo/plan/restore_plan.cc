@@ -1,0 +1,96 @@
+#include "backends/transfer/undo/plan/restore_plan.h"
+
+#include <utility>
+
+#include "backends/transfer/undo/plan/checks.h"
+#include "backends/transfer/undo/plan/order.h"
+
+namespace keelson::undo {
+namespace {
+
+class RestorePlanner {
+ public:
+  RestorePlanner(const States& states, const RestoreRequest& request)
+      : states_(states), request_(request), checks_(states, request.named) {}
+
+  Plan plan() && {
+    for (const std::string& key : request_.keys) add_write(key);
+    for (const std::string& key : request_.extra)
+      plan_.steps.push_back({key, refuses(checks_.check_removal(key)) ? kSkip : kRemove});
+    order_steps(states_, checks_.past_ownership(), plan_.steps);
+    for (Step& step : plan_.steps) {
+      if (step.writes_value()) check_surroundings(step);
+    }
+    for (const Step& step : plan_.steps) {
+      if (step.writes_value()) plan_.warn(checks_.check_claim(step.key));
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  using enum Action;
+
+  bool refuses(std::optional<Finding> finding) {
+    return plan_.refuses(std::move(finding), request_.named);
+  }
+
+  std::optional<Finding> check_lease(const std::string& key, const Entry& live) const {
+    const std::optional<kubernetes::ObjectKey> object = states_.parse(key);
+    if (!object || object->directory != kubernetes::kLeases || live.is_plain_data())
+      return std::nullopt;
+    return Finding{Hazard::kLeaderLease, key, "setting back a Lease could make two leaders"};
+  }
+
+  Action choose_action(const std::string& key, const Entry* live) {
+    if (live != nullptr) {
+      if (request_.skip_existing || refuses(check_lease(key, *live))) return kSkip;
+      std::optional<Finding> finding = checks_.check_replacement(key);
+      // Only its status differs, so there is nothing to miss.
+      const bool has_only_run = finding && finding->hazard == Hazard::kHasRun &&
+                                has_same_content(states_.past.at(key), *live);
+      if (has_only_run || refuses(std::move(finding))) return kSkip;
+    }
+    if (refuses(checks_.check_api_server_key(key))) return kSkip;
+    return live == nullptr ? kCreate : kReplace;
+  }
+
+  void add_write(const std::string& key) {
+    const Entry* live = find_entry(states_.live, key);
+    if (live != nullptr && live->digest == states_.past.at(key).digest) {
+      ++plan_.unchanged;
+    } else {
+      plan_.steps.push_back({key, choose_action(key, live)});
+    }
+  }
+
+  void check_surroundings(Step& step) {
+    const std::optional<Finding> orphan = checks_.check_owners(step.key);
+    const bool orphans_live_object = orphan && checks_.changes_owners(step.key);
+    if (refuses(checks_.check_volume(step.key)) ||
+        refuses(checks_.check_stored_version(step.key)) ||
+        (orphans_live_object && refuses(orphan))) {
+      step.action = kSkip;
+      return;
+    }
+    if (states_.past.at(step.key).is_terminating())
+      plan_.warn(Finding{Hazard::kTerminating, step.key, "it was being deleted at that point"});
+    plan_.warn(checks_.check_containers(step.key));
+    plan_.warn(orphan);
+    plan_.warn(checks_.check_unconfirmed_key(step.key));
+    plan_.warn(checks_.check_addresses(step.key));
+    checks_.will_write(step.key);
+  }
+
+  const States& states_;
+  const RestoreRequest& request_;
+  Checks checks_;
+  Plan plan_;
+};
+
+}  // namespace
+
+Plan plan_restore(const States& states, const RestoreRequest& request) {
+  return RestorePlanner(states, request).plan();
+}
+
+}  // namespace keelson::undo

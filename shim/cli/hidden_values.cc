@@ -1,0 +1,75 @@
+#include "shim/cli/hidden_values.h"
+
+#include <grpcpp/channel.h>
+
+#include "api/proto/encryption.grpc.pb.h"
+#include "shim/cli/output.h"
+#include "shim/console/value_policy.h"
+
+namespace keelson::cli {
+
+namespace {
+
+std::string_view directory_of_key(std::string_view key) {
+  return key.substr(0, key.rfind('/') + 1);
+}
+
+bool console_hides(std::string_view key, std::string_view value) {
+  static const crypt::Keys kNoKeys;
+  return !console::reason_to_hide(kNoKeys, key, value, "").empty();
+}
+
+}  // namespace
+
+// The etcd API does not tell which values a server encrypts.
+absl::Status HiddenValues::ask_server(const client::Target& target) {
+  constexpr base::Duration kTimeout = std::chrono::minutes(10);  // it reads all its data
+  KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, kTimeout));
+  EncryptionStatusResponse response;
+  const absl::Status status = connection->call([&](grpc::ClientContext* context) {
+    return Encryption::Stub(connection->channel()).Status(context, {}, &response);
+  });
+  const bool is_etcd = absl::IsUnimplemented(status);
+  hides_all_ = !is_etcd && !(status.ok() && response.disabled());
+  if (hides_all_) {
+    print_message(
+        "note: all values are hidden, because the server may encrypt some. To see the others, pass "
+        "its --encryption-config");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HiddenValues::find(const FlagValues& flags, PastSource source, PastAccess& access,
+                                const undo::HistoryOptions& options) {
+  if (flags.is_set("encryption-config")) {
+    KEELSON_ASSIGN_OR_RETURN(
+        store_keys_,
+        read_configuration_flag(flags, "encryption-config", flags.text("encryption-prefix"),
+                                access.backups().runtime().parts().files));
+  } else if (source == PastSource::kServer) {
+    KEELSON_RETURN_IF_ERROR(ask_server(access.target()));
+  }
+  const undo::KeyFilter is_selected = [&](auto key) { return options.selection.matches(key); };
+  const auto inspect = [&](const undo::Change& change) {
+    const bool is_confidential =
+        change.encrypted_at_rest || console_hides(change.key, change.value.value_or(""));
+    if (is_confidential && !console_hides(change.key, ""))
+      directories_.emplace(directory_of_key(change.key));
+    return true;
+  };
+  std::vector<std::string> unused;
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<undo::Span> spans, access.past().list_spans(unused));
+  for (const undo::Span& span : spans) {
+    if (options.since && span.last_time < options.since) continue;
+    KEELSON_RETURN_IF_ERROR(access.past().read_changes(span, is_selected, inspect));
+  }
+  return absl::OkStatus();
+}
+
+bool HiddenValues::hides(const undo::Row& row) const {
+  if (hides_all_ || directories_.contains(directory_of_key(row.key))) return true;
+  if (store_keys_ && store_keys_->lists_key_for(row.key)) return true;
+  return console_hides(row.key, *row.old_value) || console_hides(row.key, *row.new_value);
+}
+
+}  // namespace keelson::cli

@@ -1,0 +1,131 @@
+#include "shim/cli/history.h"
+
+#include <utility>
+
+#include "absl/strings/str_format.h"
+#include "api/base/text.h"
+#include "api/base/utf8.h"
+#include "backends/transfer/backup/server/missing_writes_monitor.h"
+#include "backends/transfer/undo/history/history.h"
+#include "backends/transfer/undo/history/row_json.h"
+#include "shim/cli/hidden_values.h"
+#include "shim/cli/json_text.h"
+#include "shim/cli/output.h"
+#include "shim/cli/undo_flags.h"
+#include "shim/cli/value_diff.h"
+#include "shim/os/system.h"
+
+namespace keelson::cli {
+
+namespace {
+
+// Prints each row as it comes.
+class HistoryPrinter {
+ public:
+  HistoryPrinter(bool json, undo::CommandContext context, const HiddenValues& hidden)
+      : json_(json), context_(std::move(context)), hidden_(hidden) {}
+
+  size_t rows() const { return rows_; }
+
+  void print(const undo::Row& row) {
+    const bool is_first = rows_++ == 0;
+    if (!json_) return print_result((is_first ? heading(row) : "") + text_of(row));
+    nlohmann::ordered_json json = undo::row_json(row, context_);
+    if (has_values(row)) json["hidden"] = hidden_.hides(row);
+    if (has_values(row) && !hidden_.hides(row))
+      json["diff"] = diff_values(*row.old_value, *row.new_value);
+    print_result((is_first ? kJsonStart : ",") + json_line(json));
+  }
+
+  void finish(const undo::HistoryReport& report) const {
+    if (!json_) return;
+    const std::string members = json_line(undo::report_json(report)).substr(1);
+    print_result((rows_ == 0 ? kJsonStart : "") + ("]," + members));
+  }
+
+ private:
+  static constexpr char kJsonStart[] = "{\"changes\":[\n";
+  static constexpr size_t kListedKeys = 5;
+
+  static bool has_values(const undo::Row& row) { return row.old_value && row.new_value; }
+
+  static std::string heading(const undo::Row& row) {
+    return absl::StrFormat("%s%10s  CHANGE   OBJECT\n", row.time ? "TIME                " : "",
+                           "REVISION");
+  }
+
+  std::string text_of(const undo::Row& row) const {
+    std::string out;
+    // Rounded down, so that it is a --to-time before the change.
+    if (row.time) out = absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", *row.time, absl::UTCTimeZone());
+    absl::StrAppendFormat(&out, "%10d  %s  ", row.revision, std::string(name_of(row.kind)));
+    const std::string indent(out.size() + 2, ' ');
+    out += undo::describe_key(row.key, context_.root);
+    if (row.continued) out += " (continued)";
+    if (!row.manager.empty()) out += ", by " + base::printable(row.manager);
+    if (row.cascade_size > 0) out += ", and with it:";
+    out += "\n";
+    const size_t listed = row.cascade_size <= kListedKeys + 1 ? row.cascade_size : kListedKeys;
+    for (size_t i = 0; i < listed; ++i)
+      out += indent + undo::describe_key(row.cascade[i], context_.root) + "\n";
+    if (listed < row.cascade_size)
+      absl::StrAppendFormat(&out, "%s%d more\n", indent, row.cascade_size - listed);
+    return has_values(row) ? out + diff_text(row) : out;
+  }
+
+  std::string diff_text(const undo::Row& row) const {
+    if (hidden_.hides(row)) return "    (the value is hidden: it is a Secret, or encrypted)\n";
+    const std::string diff = diff_values(*row.old_value, *row.new_value);
+    std::string out;
+    for (const std::string_view line : base::split(diff, '\n')) {
+      if (!line.empty()) out.append("    ").append(line).append("\n");
+    }
+    return out;
+  }
+
+  const bool json_;
+  const undo::CommandContext context_;
+  const HiddenValues& hidden_;
+  size_t rows_ = 0;
+};
+
+void print_reach(const undo::HistoryReport& report, const undo::Past& past, PastSource source,
+                 size_t rows) {
+  for (const std::string& note : report.notes) print_message("note: " + note);
+  print_message((rows == 0 ? "No change matches in " : "These are from ") + past.name() +
+                ", which has the " + undo::describe_span(report.reach) + "." +
+                (source == PastSource::kServer ? " For earlier changes, pass --backup-url." : ""));
+}
+
+}  // namespace
+
+absl::Status run_history(const FlagValues& flags) {
+  KEELSON_ASSIGN_OR_RETURN(const undo::HistoryOptions options,
+                           parse_history_flags(flags, backup::wall_time(os::SystemClock())));
+  KEELSON_ASSIGN_OR_RETURN(const PastSource source, choose_past_source(flags));
+  PastAccess access;
+  PastAccess::Options wanted{.source = source, .timeline_of = {std::nullopt, options.until}};
+  if (source == PastSource::kServer) wanted.server = EndpointUse::kReadAny;
+  KEELSON_RETURN_IF_ERROR(access.open(flags, wanted));
+  HiddenValues hidden;
+  if (options.with_values)
+    KEELSON_RETURN_IF_ERROR(access.backups().finish(hidden.find(flags, source, access, options)));
+  undo::CommandContext context{options.selection.root, connection_flags(flags)};
+  for (const std::string name : {"snapshot", "timeline"}) {
+    if (flags.is_set(name))
+      context.flags += " --" + name + "=" + backup::shell_word(flags.text(name));
+  }
+  HistoryPrinter printer(wants_json(flags), std::move(context), hidden);
+  const absl::StatusOr<undo::HistoryReport> report =
+      undo::read_history(access.past(), options, access.values(), [&](const undo::Row& row) {
+        access.backups().progress().end();
+        printer.print(row);
+      });
+  KEELSON_RETURN_IF_ERROR(access.backups().finish(report.status()));
+  printer.finish(*report);
+  flush_results();
+  print_reach(*report, access.past(), source, printer.rows());
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::cli

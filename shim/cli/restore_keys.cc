@@ -1,0 +1,137 @@
+#include "shim/cli/restore_keys.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+
+#include "absl/strings/str_format.h"
+#include "backends/transfer/undo/live/key_checks.h"
+#include "shim/cli/columns.h"
+#include "shim/cli/json_text.h"
+#include "shim/cli/output.h"
+#include "shim/cli/plan_report.h"
+#include "shim/cli/restore_point_report.h"
+
+namespace keelson::cli {
+
+namespace {
+
+using undo::KeyOutcome;
+
+// Lists the keys that differ as they are handled, and then the totals.
+class KeyReport {
+ public:
+  KeyReport(bool json, const undo::KeyOptions& options, size_t unchanged)
+      : json_(json), dry_run_(options.dry_run), prune_(options.prune) {
+    counts_[static_cast<size_t>(KeyOutcome::kUnchanged)] = unchanged;
+  }
+
+  void add(std::string_view key, KeyOutcome outcome) {
+    const auto index = static_cast<size_t>(outcome);
+    ++counts_[index];
+    if (json_) keys_.push_back({{"key", escaped(key)}, {"action", kActions[index]}});
+    if (!json_) print_result(absl::StrFormat("%-9s %s\n", kActions[index], escaped(key)));
+  }
+
+  absl::Status finish(const backup::RestoreReport& point) const {
+    nlohmann::ordered_json result = point_json(point);
+    result["dry_run"] = dry_run_;
+    std::string totals;
+    for (size_t i = 0; i < counts_.size(); ++i) {
+      if (i == static_cast<size_t>(KeyOutcome::kDeleted) && !prune_) continue;
+      result[kActions[i]] = counts_[i];
+      totals += absl::StrFormat("%s%s %d", i == 0 ? "" : ", ", kActions[i], counts_[i]);
+    }
+    result["keys"] = keys_;
+    print_result(json_ ? json_line(result)
+                       : absl::StrFormat("From revision %d: %s.%s\n", point.revision, totals,
+                                         dry_run_ ? " Dry run: nothing was written." : ""));
+    if (counts_[static_cast<size_t>(KeyOutcome::kConflict)] == 0) return absl::OkStatus();
+    return absl::AbortedError("clients changed some keys meanwhile; repeat to replace them");
+  }
+
+ private:
+  static constexpr std::array<const char*, 6> kActions = {"create", "replace",  "unchanged",
+                                                          "skip",   "conflict", "delete"};
+  const bool json_, dry_run_, prune_;
+  std::array<size_t, kActions.size()> counts_ = {};
+  nlohmann::ordered_json keys_ = nlohmann::ordered_json::array();
+};
+
+void warn_about_siblings(const std::string& prefix, const undo::Entries& selected) {
+  if (prefix.ends_with('/') || !selected.contains(prefix)) return;
+  const auto sibling = std::ranges::find_if(selected, [&](const auto& each) {
+    const std::string& key = each.first;
+    return key.starts_with(prefix) && key.size() > prefix.size() && key[prefix.size()] != '/';
+  });
+  if (sibling == selected.end()) return;
+  print_message("warning: --prefix also matches " + escaped(sibling->first) +
+                "; --only-key selects one key");
+}
+
+bool changes_objects(const undo::States& states, const undo::Plan& plan) {
+  return std::ranges::any_of(plan.steps, [&](const undo::Step& step) {
+    const undo::Entries& entries = step.writes_value() ? states.past : states.live;
+    return step.action != undo::Action::kSkip && !entries.at(step.key).is_plain_data();
+  });
+}
+
+// Checks what can be known before the first write.
+absl::Status prepare_keys(undo::KeyRestore& restore, const migrate::State& state,
+                          undo::Server& server, backup::RestoreReport& point) {
+  std::vector<std::string> warnings;
+  KEELSON_RETURN_IF_ERROR(restore.prepare(warnings));
+  const undo::States states = restore.states();
+  KEELSON_ASSIGN_OR_RETURN(
+      const std::string lower,
+      undo::revision_warning(point.revision, states.past.begin()->first, server));
+  if (!lower.empty()) warnings.push_back(lower);
+  const absl::Status fits = undo::check_quotas(state, restore.plan(), true, server);
+  if (absl::IsResourceExhausted(fits)) return fits;
+  // A user who may write these keys need not be root.
+  if (!fits.ok())
+    warnings.push_back("the prefix quotas were not checked: " + base::error_text(fits));
+  if (changes_objects(states, restore.plan())) {
+    warnings.emplace_back(
+        "Kubernetes' controllers keep running, and may double or delete these objects; `keelson "
+        "undo` pauses them");
+  }
+  for (const std::string& warning : warnings) print_message("warning: " + warning);
+  print_findings(states, restore.plan().findings,
+                 "to replace such an object all the same, add its key as --only-key");
+  point.notes.insert(point.notes.end(), warnings.begin(), warnings.end());
+  for (const undo::Finding& each : restore.plan().findings)
+    point.notes.push_back(each.text(states));
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status restore_keys(const RestoreFlags& flags, PastAccess& access, bool json,
+                          backup::RestoreReport& point) {
+  const undo::KeyOptions& options = *flags.keys;
+  const std::unique_ptr<migrate::State> state = access.make_state();
+  const undo::KeyFilter selects = [&](std::string_view key) { return options.selects(key); };
+  KEELSON_RETURN_IF_ERROR(
+      access.backups().finish(access.past().load(flags.source.target, selects, *state, point)));
+  state->settle();
+  print_message("Restoring from " + point_text(point) + ".");
+  for (const std::string& note : point.notes) print_message("note: " + note);
+  undo::KeyRestore restore(options, *state, access.values(), access.server());
+  KEELSON_RETURN_IF_ERROR(prepare_keys(restore, *state, access.server(), point));
+  for (const std::string& prefix : options.prefixes)
+    warn_about_siblings(prefix, restore.states().past);
+  KeyReport report(json, options, restore.plan().unchanged);
+  KEELSON_RETURN_IF_ERROR(restore.run(std::bind_front(&KeyReport::add, &report)));
+  KEELSON_RETURN_IF_ERROR(report.finish(point));
+  // A Lease that has moved on is as it should be.
+  const auto refused = std::ranges::count_if(restore.plan().findings, [](const auto& finding) {
+    return finding.left_out && finding.hazard != undo::Hazard::kLeaderLease;
+  });
+  if (refused == 0) return absl::OkStatus();
+  flush_results();
+  return absl::FailedPreconditionError(
+      absl::StrFormat("%d of the keys were skipped as unsafe; see the warnings", refused));
+}
+
+}  // namespace keelson::cli

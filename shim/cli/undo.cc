@@ -1,0 +1,195 @@
+#include "shim/cli/undo.h"
+
+#include <algorithm>
+#include <iostream>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "api/base/seconds.h"
+#include "api/base/utf8.h"
+#include "backends/transfer/undo/plan/take_back.h"
+#include "shim/cli/json_text.h"
+#include "shim/cli/output.h"
+#include "shim/cli/past_access.h"
+#include "shim/cli/plan_report.h"
+#include "shim/cli/undo_flags.h"
+
+namespace keelson::cli {
+
+namespace {
+
+constexpr char kHowToName[] =
+    "to replace or delete such an object all the same, add it to the command as TYPE/NAME";
+
+bool operator_agrees() {
+  print_to_stderr("Go ahead? [y/N] ");
+  std::string answer;
+  if (!std::getline(std::cin, answer)) print_to_stderr("\n");
+  answer = absl::AsciiStrToLower(absl::StripAsciiWhitespace(answer));
+  return answer == "y" || answer == "yes";
+}
+
+class UndoRun {
+ public:
+  UndoRun(const FlagValues& flags, PastAccess& access, undo::UndoOptions options)
+      : flags_(flags),
+        access_(access),
+        json_(wants_json(flags)),
+        controllers_stopped_(options.controllers_stopped),
+        job_(std::move(options),
+             {access.past(), access.server(), access.values(), access.backups().runtime().parts(),
+              [&access] { return access.make_state(); },
+              [this](const std::string& sentence) { tell(sentence); },
+              std::bind_front(&BackupAccess::show_progress, &access.backups())}) {}
+
+  absl::Status run() {
+    const absl::Status prepared = job_.prepare();
+    access_.backups().progress().end();
+    KEELSON_RETURN_IF_ERROR(prepared);
+    show_plan();
+    absl::Status status = carry_out();
+    access_.backups().progress().end();
+    if (json_) print_result(json_line(result_json(status)));
+    if (!json_ && !take_back_.empty())
+      print_result("To take this undo back:\n  " + absl::StrJoin(take_back_, "\n  ") + "\n");
+    flush_results();
+    return status;
+  }
+
+ private:
+  void tell(const std::string& sentence) {
+    access_.backups().progress().end();
+    flush_results();
+    print_message(sentence);
+  }
+
+  void show(const std::string& text) {
+    if (!json_) print_result(text);
+    flush_results();
+  }
+
+  void show_plan() {
+    const backup::RestoreReport& point = job_.point();
+    std::string heading = absl::StrCat("Going back to revision ", point.revision);
+    if (!point.timeline.empty()) heading += " at " + backup::time_text(point.time);
+    if (job_.request().mistake == undo::Mistake::kDeletion)
+      heading += ", before the deletion began";
+    const undo::Plan& plan = job_.plan();
+    show(heading + ".\n\n" +
+         (plan.steps.empty() ? "" : steps_text(job_.states(), plan.steps) + "\n") +
+         "Plan: " + totals_text(plan) + ".\n");
+    for (const std::string& note : point.notes) tell("note: " + note);
+    print_findings(job_.states(), plan.findings, kHowToName);
+    shown_ = plan;
+  }
+
+  // The plan was made again once the controllers had stopped.
+  void show_additions() {
+    std::set<std::string> seen;
+    for (const undo::Step& step : shown_.steps) seen.insert(step.key);
+    for (const undo::Finding& finding : shown_.findings) seen.insert(finding.text(job_.states()));
+    undo::Plan added = job_.plan();
+    std::erase_if(added.steps, [&](const auto& step) { return seen.contains(step.key); });
+    std::erase_if(added.findings,
+                  [&](const auto& finding) { return seen.contains(finding.text(job_.states())); });
+    if (!added.steps.empty())
+      show("These were deleted meanwhile:\n" + steps_text(job_.states(), added.steps));
+    print_findings(job_.states(), added.findings, kHowToName);
+    take_back_ = undo::take_back_commands(job_.states(), job_.request(), job_.plan(),
+                                          outcome_.revision_before, connection_flags(flags_));
+  }
+
+  absl::Status carry_out() {
+    if (job_.plan().steps.empty()) return verdict();
+    const absl::Status ready = job_.check_ready();
+    if (flags_.boolean("dry-run")) {
+      if (!ready.ok()) tell("warning: " + base::error_text(ready));
+      show("Dry run: nothing was written.\n");
+      return verdict();
+    }
+    KEELSON_RETURN_IF_ERROR(ready);
+    if (!flags_.boolean("yes")) {
+      if (!controllers_stopped_) tell("This pauses and restarts kube-controller-manager.");
+      if (!operator_agrees())
+        return absl::CancelledError("nothing was written; answer y, or pass --yes");
+      KEELSON_RETURN_IF_ERROR(job_.check_ready());  // the answer may have taken hours
+    }
+    if (const absl::Status written = job_.write([this] { show_additions(); }, outcome_);
+        !written.ok())
+      return {written.code(), base::error_text(written) + "; repeat the command to finish"};
+    KEELSON_RETURN_IF_ERROR(job_.check_survival(outcome_));
+    KEELSON_RETURN_IF_ERROR(verdict());
+    show("Done: " + totals_text(job_.plan()) + ".\n");
+    if (controllers_stopped_) tell("Start the controllers now. Then repeat this with --dry-run.");
+    return absl::OkStatus();
+  }
+
+  // Fails if something that the operator has asked for is not as it was.
+  absl::Status verdict() {
+    const undo::States states = job_.states();
+    for (const std::string& key : outcome_.conflicts)
+      tell("warning: " + states.describe(key) +
+           " was not written, because a client has changed it");
+    for (const std::string& key : outcome_.losses)
+      tell("warning: " + states.describe(key) + " was deleted again");
+    if (!outcome_.conflicts.empty() || !outcome_.losses.empty()) {
+      return absl::AbortedError(
+          "not all objects have survived; stop the operator or deployment tool that changes them, "
+          "and repeat the command");
+    }
+    for (const undo::Finding& finding : job_.plan().findings) {
+      const bool was_asked_for = job_.request().named.contains(finding.key) ||
+                                 finding.hazard == undo::Hazard::kOtherCluster ||
+                                 finding.hazard == undo::Hazard::kNotConfirmed;
+      if (finding.left_out && was_asked_for)
+        return absl::FailedPreconditionError(finding.text(states));
+    }
+    return absl::OkStatus();
+  }
+
+  nlohmann::ordered_json result_json(const absl::Status& status) const {
+    const auto printable = [](std::vector<std::string> keys) {
+      for (std::string& key : keys) key = base::printable(key);
+      return keys;
+    };
+    const backup::RestoreReport& point = job_.point();
+    nlohmann::ordered_json out = {{"revision", point.revision}};
+    if (!point.timeline.empty()) out["time"] = backup::time_text(point.time);
+    out["dry_run"] = flags_.boolean("dry-run");
+    out.update(plan_json(job_.states(), job_.plan()));
+    out["conflicts"] = printable(outcome_.conflicts);
+    out["lost"] = printable(outcome_.losses);
+    if (outcome_.pause) out["pause_seconds"] = base::seconds(*outcome_.pause);
+    out["take_back"] = take_back_;
+    out["error"] = base::error_text(status);
+    return out;
+  }
+
+  const FlagValues& flags_;
+  PastAccess& access_;
+  const bool json_, controllers_stopped_;
+  undo::UndoJob job_;
+  undo::Plan shown_;
+  undo::UndoOutcome outcome_;
+  std::vector<std::string> take_back_;
+};
+
+}  // namespace
+
+absl::Status run_undo(const FlagValues& flags) {
+  KEELSON_ASSIGN_OR_RETURN(undo::UndoOptions options, parse_undo_flags(flags));
+  KEELSON_ASSIGN_OR_RETURN(const PastSource source, choose_past_source(flags));
+  options.waits_for_archive = source == PastSource::kBackup;
+  PastAccess access;
+  KEELSON_RETURN_IF_ERROR(
+      access.open(flags, {source, EndpointUse::kOverwrite, options.target, options.root}));
+  const absl::Status status = UndoRun(flags, access, std::move(options)).run();
+  const bool is_beyond_reach = absl::IsNotFound(status) || absl::IsOutOfRange(status);
+  if (source != PastSource::kServer || !is_beyond_reach) return status;
+  return {status.code(), base::error_text(status) + "; to go further back, pass --backup-url"};
+}
+
+}  // namespace keelson::cli

@@ -1,0 +1,1 @@
+keelson_test(backends_undo_test DEPS backends_undo)
