@@ -98,9 +98,11 @@ func TestPages(t *testing.T) {
 	members, v := startWithConsole(t, "--encryption-config="+config, "--backup-url="+t.TempDir(), "--quota-backend-bytes=134217728",
 		"--election-timeout=5000", "--quota-config="+quotas)
 	client := harness.Connect(t, members[0])
+	harness.Await(t, "the first backup", func() bool { return get[changes](v, "history").Source == "the backup" })
 	keepBusy(t, client)
 	fillLikeKubernetes(t, client)
-	put(t, client, "/registry/secrets/shop/db", canary)
+	last := put(t, client, "/registry/secrets/shop/db", canary)
+	harness.Await(t, "the last change", func() bool { return get[changes](v, "history").LastRevision >= last })
 	browse(t, "pages.mjs", v, members[0])
 	browse(t, "keyboard.mjs", v, members[0])
 }

@@ -20,7 +20,7 @@ const timeout = harness.Timeout
 
 // dataRoutes are all routes that return data, with parameters that succeed after prepareRoutes.
 var dataRoutes = []string{"status", "latency", "keys", "keys/deleted", "versions?key=a", "value?key=a", "watches", "leases", "lease?id=7",
-	"backups", "encryption", "encryption/counts", "space", "doctor"}
+	"backups", "encryption", "encryption/counts", "space", "doctor", "history"}
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
@@ -139,6 +139,11 @@ type (
 	history struct {
 		Versions []version
 		Next     int64
+	}
+	changes struct {
+		Source       string
+		LastRevision int64 `json:"last_revision"`
+		Changes      []struct{ Change, Object, Undo string }
 	}
 	listing struct {
 		Keys    int64

@@ -8,6 +8,7 @@
 #include "api/base/status.h"
 #include "shim/console/access.h"
 #include "shim/console/assets.h"
+#include "shim/console/history_route.h"
 #include "shim/console/key_browser.h"
 #include "shim/console/latency.h"
 #include "shim/console/reports.h"
@@ -26,7 +27,7 @@ struct Route {
   std::function<JsonOrError(const RouteCall&)> read;
 };
 
-std::vector<Route> make_routes(const LatencyHistory& latency) {
+std::vector<Route> make_routes(const LatencyHistory& latency, HistoryRoute& history) {
   const auto keys = [](const RouteCall& call) { return list_keys(call.sources.store, call.query); };
   const auto deleted = [](const RouteCall& call) {
     return list_deleted_keys(call.sources.store, call.query);
@@ -51,6 +52,7 @@ std::vector<Route> make_routes(const LatencyHistory& latency) {
           {"/api/watches", false, report_watches},
           {"/api/backups", false, report_backups},
           {"/api/encryption", false, report_encryption},
+          {"/api/history", true, [&history](const RouteCall& call) { return history.read(call); }},
           {"/api/leases", true, report_leases},
           {"/api/lease", true, report_lease},
           {"/api/encryption/counts", true, count_encrypted_values},
@@ -100,7 +102,7 @@ class Router final : public Console {
         access_(sources_.store, sources_.authenticator, sources_.runtime.clock,
                 sources_.runtime.logger),
         latency_(sources_.runtime.metrics, sources_.runtime.clock),
-        routes_(make_routes(latency_)),
+        routes_(make_routes(latency_, history_)),
         fast_(make_executor(sources_.runtime, "console", 2)),
         slow_(make_executor(sources_.runtime, "console-slow", 4)),
         logins_(make_executor(sources_.runtime, "console-login", 1)) {}
@@ -120,6 +122,7 @@ class Router final : public Console {
 
   void stop() override {
     waiter_.stop();
+    history_.stop();
     sampler_.reset();
     for (base::Executor* executor : {&fast_, &slow_, &logins_}) executor->stop();
   }
@@ -188,6 +191,7 @@ class Router final : public Console {
   const HostCheck hosts_;
   Access access_;
   LatencyHistory latency_;
+  HistoryRoute history_;
   const std::vector<Route> routes_;
   std::atomic<bool> started_{false}, caught_up_{false};
   base::Waiter waiter_;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "api/base/backend.h"
@@ -12,11 +13,20 @@
 #include "api/model/encryption.h"
 #include "api/model/store.h"
 #include "backends/storage/crypt/keys/key_manager.h"
+#include "backends/transfer/objects/object_store.h"
 #include "shim/auth/authenticator.h"
 #include "shim/diagnostics/reports.h"
 #include "shim/watch/hub.h"
 
 namespace keelson::console {
+
+// What the History page needs to know of the server's flags.
+struct UndoSettings {
+  std::string storage_root;  // --encryption-prefix, from kubernetes::storage_root()
+  std::string flags;         // see undo::CommandContext
+  // Connects to --backup-url. Thread-safe.
+  std::function<absl::StatusOr<std::unique_ptr<objects::ObjectStore>>()> open_backups;
+};
 
 // The references outlive the console.
 struct Sources {
@@ -37,6 +47,7 @@ struct Sources {
   base::Backend backend;
   int64_t quota_bytes = 0;         // 0: none
   int64_t memory_limit_bytes = 0;  // likewise
+  UndoSettings undo = {};
 };
 
 }  // namespace keelson::console

@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "api/kubernetes/keys.h"
+#include "backends/transfer/objects/open.h"
+#include "shim/cli/runtime.h"
 #include "shim/console/console.h"
 #include "shim/main/network_options.h"
+#include "shim/main/restore_command.h"
 #include "shim/transport/tls/self_signed.h"
 
 namespace keelson::main {
@@ -66,6 +70,14 @@ bool knows_auth_state(const Startup& startup, store::RunningStore& store) {
   return (startup.initialized || !startup.backend().raft) && status.applied >= status.committed;
 }
 
+console::UndoSettings undo_settings(const Components& components) {
+  const config::Values& flags = components.startup.flags();
+  return {kubernetes::storage_root(flags.text("encryption-prefix")), undo_flags(components.startup),
+          [url = flags.text("backup-url"), &runtime = components.runtime] {
+            return objects::open_store(url, runtime, cli::find_variable);
+          }};
+}
+
 }  // namespace
 
 Console::Console(const Components& components, Diagnostics& diagnostics, model::Backups& backups)
@@ -77,7 +89,8 @@ Console::Console(const Components& components, Diagnostics& diagnostics, model::
       {components.runtime, store.store(), store.cluster(), components.authenticator, components.hub,
        components.key_manager, components.encryption, backups, diagnostics.reports(),
        [&startup, &store] { return knows_auth_state(startup, store); }, startup.config.name,
-       startup.config.backend, startup.quota_bytes(), startup.memory.data},
+       startup.config.backend, startup.quota_bytes(), startup.memory.data,
+       undo_settings(components)},
       console_hosts(startup));
 }
 

@@ -15,6 +15,15 @@ std::string command_flag(const std::string& name, const std::string& value) {
   return " --" + name + "=" + backup::shell_word(value);
 }
 
+std::string encryption_flags(const config::Values& flags) {
+  std::string out;
+  if (const std::string& keys = flags.text("encryption-config"); !keys.empty())
+    out += command_flag("encryption-config", absolute_path(keys));
+  if (flags.is_set("encryption-prefix"))
+    out += command_flag("encryption-prefix", flags.text("encryption-prefix"));
+  return out;
+}
+
 // Leaves out other learners, which a restore would make voters, and members that never started.
 std::string restored_members(std::span<const model::Member> members, MemberId self,
                              const std::string& own_name) {
@@ -52,11 +61,18 @@ std::string restore_command(const Startup& startup, std::span<const model::Membe
            command_flag("initial-cluster", restored_members(members, self, config.name)) +
            command_flag("initial-cluster-token", "restore-" + suffix);
   }
-  if (const std::string& keys = flags.text("encryption-config"); !keys.empty())
-    out += command_flag("encryption-config", absolute_path(keys));
-  if (flags.is_set("encryption-prefix"))
-    out += command_flag("encryption-prefix", flags.text("encryption-prefix"));
-  return out;
+  return out + encryption_flags(flags);
+}
+
+std::string undo_flags(const Startup& startup) {
+  const config::Values& flags = startup.flags();
+  std::string out;
+  if (const std::string& url = flags.text("backup-url"); !url.empty())
+    out = command_flag("backup-url", url) + encryption_flags(flags);
+  if (out.empty() && flags.is_set("encryption-prefix"))
+    out = command_flag("etcd-prefix", flags.text("encryption-prefix"));
+  const std::vector<std::string> urls = config::texts_of(startup.config.advertise_client);
+  return urls.empty() ? out : out + command_flag("endpoints", absl::StrJoin(urls, ","));
 }
 
 }  // namespace keelson::main

@@ -1,4 +1,4 @@
-// The command that a server prints when its store lacks writes that its backups have. Thread-safe.
+// The commands that a server suggests for reading its backups. Thread-safe.
 #pragma once
 
 #include <span>
@@ -9,9 +9,14 @@
 
 namespace keelson::main {
 
-// For a POSIX shell. It restores the newest point of `timeline` into a new store beside this one,
-// and overwrites nothing. It contains no password. `members` includes this one, which is `self`.
+// For a store that lacks writes which its backups have, and a POSIX shell. It restores the newest
+// point of `timeline` into a new store beside this one, and overwrites nothing. It contains no
+// password. `members` includes this one, which is `self`.
 std::string restore_command(const Startup& startup, std::span<const model::Member> members,
                             MemberId self, const std::string& timeline);
+
+// The flags with which `keelson undo` reaches this server and its backups, without credentials.
+// Each begins with a space.
+std::string undo_flags(const Startup& startup);
 
 }  // namespace keelson::main

@@ -14,7 +14,7 @@ await inBrowser(async (visit, page) => {
   await visit.load('doctor');
   for (const [title, text] of Object.entries({Overview: /(instance|leader)\s*this member/, Latency: 'None in this time range',
     Space: 'Nothing to show', Watches: 'No watches', Leases: 'No leases', Backups: 'Backups are off',
-    Encryption: 'Encryption at rest is off', Doctor: 'Findings', Keys: 'No keys'})) {
+    Encryption: 'Encryption at rest is off', Doctor: 'Findings', History: 'No change matches', Keys: 'No keys'})) {
     await visit.follow(title);
     await visit.see(text);
   }

@@ -85,6 +85,15 @@ const PAGES = {
     await visit.see('Values of Secrets are never sent');
     assert.doesNotMatch(await page.content(), /CANARY/);
   },
+  async history(visit, page) {
+    await visit.open('history');
+    await page.getByLabel('Namespace').fill('shop');
+    await page.getByLabel('Resource').fill('widget');
+    await visit.after(() => page.getByRole('button', {name: 'Show'}).click());
+    await visit.see(/deleted\s*widgets.example.com\/old in shop/, 'These are from the backup');
+    await page.getByText('Command').first().click();
+    await visit.see(/keelson undo widgets.example.com\/old -n shop --to-revision=\d+ --backup-url=/);
+  },
   async watches(visit, page) {
     await visit.open('watches');
     await visit.see(/Watches\s*13/, '/registry/minions/', '127.0.0.1:', 'synced');

@@ -6,6 +6,7 @@ import {loginForm, unavailable} from './login.js';
 import {showBackups} from './pages/backups.js';
 import {showDoctor} from './pages/doctor.js';
 import {showEncryption} from './pages/encryption.js';
+import {showHistory} from './pages/history.js';
 import {showKey} from './pages/key.js';
 import {showKeys} from './pages/keys.js';
 import {showLatency} from './pages/latency.js';
@@ -24,6 +25,7 @@ const PAGES = [
   {name: 'space', title: 'Space', show: showSpace},
   {name: 'keys', title: 'Keys', show: showKeys},
   {name: 'key', title: 'Key', show: showKey, parent: 'keys'},
+  {name: 'history', title: 'History', show: showHistory},
   {name: 'watches', title: 'Watches', show: showWatches},
   {name: 'leases', title: 'Leases', show: showLeases},
   {name: 'lease', title: 'Lease', show: showLease, parent: 'leases'},

@@ -43,6 +43,10 @@ interface Value extends Version { hidden?: string; format?: string; text?: strin
 interface Versions { key: string; versions: Version[]; next: number; compacted: number }
 interface KeyEntry { key: string; keys?: number; current?: Version; deleted_revision?: number }
 interface KeyPage { prefix: string; keys?: number; next: string; entries: KeyEntry[] }
+interface HistoryRow {
+  time: string | null; revision: number; change: 'created' | 'changed' | 'deleted'; key: string; object: string;
+  manager?: string; continued?: boolean; cascade_size?: number; cascade?: string[]; undo?: string;
+}
 interface Watch {
   stream: number; client: string; key: string; end: string; prefix: boolean;
   state: 'synced' | 'behind' | 'compacted'; revisions_behind: number; queued_bytes: number;
@@ -65,6 +69,10 @@ interface Routes {
   'keys/deleted': KeyPage;
   versions: Versions;
   value: Value;
+  history: {
+    source: string; first_revision: number; last_revision: number; first_time: string | null;
+    count: number; changes: HistoryRow[]; notes: string[];
+  };
   watches: {streams: number; watches: number; listed: Watch[]};
   leases: {count: number; next: string; error: string; leases: Lease[]};
   lease: Required<Lease> & {key_count: number; keys: string[]};

@@ -1,0 +1,17 @@
+// This member's own history as the past of `keelson history`, for a server without backups.
+#pragma once
+
+#include <memory>
+
+#include "api/base/waiter.h"
+#include "api/model/store.h"
+#include "backends/transfer/undo/past/past.h"
+
+namespace keelson::console {
+
+// It has at most the last `max_revisions`. Reading fails soon after
+// `waiter` stops. Both references must outlive the result.
+std::unique_ptr<undo::ChangeSource> make_store_past(model::Store& store, const base::Waiter& waiter,
+                                                    Revision max_revisions);
+
+}  // namespace keelson::console
