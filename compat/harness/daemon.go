@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -57,4 +58,33 @@ func (d *Daemon) Stop(limit time.Duration) error {
 func (d *Daemon) Kill() {
 	d.process.signal(syscall.SIGKILL)
 	d.process.ended(20 * time.Second)
+}
+
+// KeepRunning starts a command, and again a second after each exit, as a kubelet does with a static pod. `stop` kills it
+// for good.
+func KeepRunning(arguments []string, logFile string) (stop func(), err error) {
+	daemon, err := StartDaemon(arguments, logFile)
+	if err != nil {
+		return nil, err
+	}
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for {
+			select {
+			case <-stopping:
+				daemon.Kill()
+				return
+			case <-daemon.Exited():
+			}
+			time.Sleep(time.Second)
+			if next, err := StartDaemon(arguments, logFile); err == nil {
+				daemon = next
+			}
+		}
+	}()
+	return sync.OnceFunc(func() {
+		close(stopping)
+		<-stopped
+	}), nil
 }

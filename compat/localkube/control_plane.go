@@ -1,16 +1,19 @@
 package localkube
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509/pkix"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/kube"
 	"keelson/compat/upstream/netns"
 )
 
@@ -118,20 +121,24 @@ func (c *ControlPlane) startAPIServer(ctx context.Context, flags []string) error
 }
 
 func (c *ControlPlane) startControllers(ctx context.Context) error {
+	common := []string{"--kubeconfig=" + AdministratorKubeconfig(), "--secure-port=0", "--kube-api-qps=200", "--kube-api-burst=400"}
 	// The long leases and grace period let the cluster survive a busy machine.
-	common := []string{"--kubeconfig=" + AdministratorKubeconfig(), "--secure-port=0", "--kube-api-qps=200",
-		"--kube-api-burst=400", "--leader-elect-lease-duration=2m", "--leader-elect-renew-deadline=100s"}
-	for _, command := range [][]string{
-		{"kube-scheduler"},
-		{"kube-controller-manager", "--node-monitor-grace-period=2m", "--root-ca-file=" + c.certs.CAFile,
-			"--service-account-private-key-file=" + c.certs.ClientKey, "--use-service-account-credentials",
-			"--flex-volume-plugin-dir=" + Path("volume-plugins"), // it would create the default on the host
-			"--concurrent-namespace-syncs=50",                    // every spec leaves a namespace to delete
-			"--resource-quota-sync-period=30s"},                  // a spec waits for it
-	} {
-		if _, err := c.Start(command[0], append(command, common...)...); err != nil {
+	const longLease = 2 * time.Minute
+	if _, err := c.Start("kube-scheduler", slices.Concat([]string{"kube-scheduler"}, common, kube.LeaderElectionFlags(longLease))...); err != nil {
+		return err
+	}
+	manager := []string{"kube-controller-manager", "--node-monitor-grace-period=2m", "--root-ca-file=" + c.certs.CAFile,
+		"--service-account-private-key-file=" + c.certs.ClientKey, "--use-service-account-credentials",
+		"--flex-volume-plugin-dir=" + Path("volume-plugins"), // it would create the default on the host
+		"--concurrent-namespace-syncs=50",                    // every spec leaves a namespace to delete
+		"--resource-quota-sync-period=30s"}                   // a spec waits for it
+	manager = slices.Concat(manager, common, kube.LeaderElectionFlags(cmp.Or(c.ControllerLease, longLease)))
+	if c.ControllerLease == 0 {
+		if _, err := c.Start(manager[0], manager...); err != nil {
 			return err
 		}
+	} else if _, err := harness.KeepRunning(manager, c.LogFile(manager[0])); err != nil {
+		return err
 	}
 	return c.AwaitPath(ctx, "kube-controller-manager", "/api/v1/namespaces/default/configmaps/kube-root-ca.crt")
 }

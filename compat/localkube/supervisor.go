@@ -23,7 +23,10 @@ const (
 // It is safe for concurrent use.
 type Supervisor struct {
 	LogDir string
-	fail   context.CancelCauseFunc
+	// ControllerLease, if set, is the duration of the controller manager's Lease. It is then restarted when it exits, as
+	// `keelson undo` needs. Otherwise its exit is a failure.
+	ControllerLease time.Duration
+	fail            context.CancelCauseFunc
 }
 
 // Supervise returns a context that is cancelled when one of the processes exits, so that nothing waits for a timeout.

@@ -26,7 +26,7 @@ GO_PACKAGES = ("golang-go", "postgresql", "mariadb-server")
 CLANG_PACKAGES = ("clang-19", "libclang-rt-19-dev", "llvm-19")
 
 # Seconds on two cores with empty caches, after the steps that usually come earlier.
-TOOL_SECONDS = {"etcd": 60, "kube-apiserver": 290, "kine": 130, "kubeadm": 90, "helm": 120}
+TOOL_SECONDS = {"etcd": 60, "kube-apiserver": 290, "kube-controller-manager": 180, "kine": 130, "kubeadm": 90, "helm": 120}
 TARGET_SECONDS = {("release", "keelson"): 345, ("release", "all_tests"): 270, ("asan", "all_tests"): 720,
                   ("tsan", "all_tests"): 540, ("tsan", "backends_contract_test"): 240,
                   ("fuzz", "fuzz_all"): 120, ("arm64", "installed"): 400}

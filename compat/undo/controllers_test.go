@@ -1,0 +1,165 @@
+package undo
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"keelson/compat/harness"
+	"keelson/compat/kube"
+)
+
+// Short, to keep the pauses short. A controller manager that loses it on a busy machine is restarted.
+const lease = 6 * time.Second
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+// startStore returns the server, and the flag that names its backups.
+func startStore(t *testing.T, kind harness.Kind, flags ...string) (*harness.Server, string) {
+	backups := "--backup-url=" + filepath.Join(t.TempDir(), "backups")
+	options := harness.Options{Kind: kind, Flags: append(flags, backups, "--backup-archive-interval=100ms")}
+	if kind.Remote() {
+		options.Database = harness.MustValue(harness.NewSharedURL(kind))(t)
+	}
+	store := harness.Start(t, options)
+	awaitArchived(t, store, 1)
+	return store, backups
+}
+
+func awaitArchived(t *testing.T, store *harness.Server, revision int64) {
+	t.Helper()
+	harness.Eventually(t, func() error {
+		archived, err := store.Metric("keelson_backup_archived_revision")
+		return harness.Expect(archived >= float64(revision), "archived %v of %d: %v", archived, revision, err)
+	})
+}
+
+// startCluster starts no controllers.
+func startCluster(t *testing.T, store *harness.Server, apiServerFlags ...string) (*Cluster, *kube.APIServer) {
+	api := kube.StartAPIServer(t, append(kube.StoreFlags(store), apiServerFlags...)...)
+	request := func(method, path, body string) ([]byte, error) {
+		contentType := "application/yaml"
+		if method == http.MethodPatch {
+			contentType = "application/merge-patch+json"
+		}
+		code, response, err := api.Do(method, path, contentType, []byte(body))
+		return response, harness.Expect(err == nil && code < http.StatusMultipleChoices, "%s %s: %d %.500s %v", method, path, code, response, err)
+	}
+	return &Cluster{T: t, Store: store, Request: request, VolumeDir: "/mnt/volumes"}, api
+}
+
+func startWithControllers(t *testing.T, kind harness.Kind) *Cluster {
+	store, backups := startStore(t, kind)
+	c, api := startCluster(t, store)
+	c.Flags = []string{backups}
+	t.Cleanup(harness.MustValue(api.StartControllers(lease))(t))
+	return c
+}
+
+func TestAccidents(t *testing.T) {
+	t.Parallel()
+	for _, kind := range harness.Turn(t, harness.Seed(t), harness.Backends...) {
+		t.Run(string(kind), func(t *testing.T) {
+			c := startWithControllers(t, kind)
+			DeletedNamespace(c, Round{Name: "deleted"})
+			BadRollout(c, Round{Name: "rollout"})
+			RecreatedNamespace(c, Round{Name: "recreated"})
+		})
+	}
+}
+
+// The Lease too is encrypted by kube-apiserver, so the pause must encrypt what it writes.
+func TestKilledUndoUnderBothEncryptions(t *testing.T) {
+	t.Parallel()
+	storeKeys, apiKeys := filepath.Join(t.TempDir(), "store.yaml"), filepath.Join(t.TempDir(), "api.yaml")
+	harness.Must(t, harness.WriteEncryptionConfig(storeKeys, "resources: ['*.*']", "store"))
+	harness.Must(t, harness.WriteEncryptionConfig(apiKeys, "resources: ['*.*']", "api"))
+	store, backups := startStore(t, harness.Native, "--encryption-config="+storeKeys)
+	c, api := startCluster(t, store, "--encryption-provider-config="+apiKeys)
+	t.Cleanup(harness.MustValue(api.StartControllers(lease))(t))
+	c.Flags = []string{backups, "--encryption-config=" + storeKeys, "--encryption-provider-config=" + apiKeys}
+	DeletedDefinition(c, Round{Name: "defined"})
+	DeletedNamespace(c, Round{Name: "deleted", Killed: true})
+
+	c.remove(in("deleted", "secrets") + "/db")
+	c.Flags = c.Flags[:2]
+	c.undo("secret/db", "-n", "deleted").expect(t, 1, "their Lease cannot be read", "--controllers-stopped")
+	c.Flags = c.Flags[:1]
+	c.undo("secret/db", "-n", "deleted").expect(t, 1, "pass --encryption-config")
+}
+
+func TestTakingBackAndFailing(t *testing.T) {
+	t.Parallel()
+	c := startWithControllers(t, harness.Native)
+	c.createNamespace("shop")
+	settings := in("shop", "configmaps") + "/settings"
+	mode := func() string {
+		return regexp.MustCompile(`"mode":"(\w+)"`).FindStringSubmatch(string(harness.MustValue(c.Request(http.MethodGet, settings, ""))(t)))[1]
+	}
+	good := c.create(in("shop", "configmaps"), `{metadata: {name: settings}, data: {mode: good}}`).Metadata.ResourceVersion
+	c.send(http.MethodPatch, settings, `{"data": {"mode": "bad"}}`)
+	arguments := []string{"cm/settings", "-n", "shop", "--to-revision=" + good}
+
+	keelson(t, "n\n", c.undoArguments(c.Store.ClientURL, arguments...)...).expect(t, 1, "replace  shop       configmap/settings", "nothing was written")
+	c.undo(append(arguments, "--dry-run")...).expect(t, 0, "Dry run")
+	c.undo(append(arguments, "--controllers-stopped")...).expect(t, 1, "holds the Lease")
+	harness.Must(t, harness.Expect(mode() == "bad", "a refused undo has written"))
+	done := c.undo(arguments...).expect(t, 0, "Done: replace 1")
+	harness.Must(t, harness.Expect(mode() == "good", "the change was not undone"))
+	_, takeBack, _ := strings.Cut(done.stdout, "To take this undo back:\n  keelson ")
+	keelson(t, "y\n", append(strings.Fields(takeBack), "--check-after=0s")...).expect(t, 0)
+	harness.Must(t, harness.Expect(mode() == "bad", "the undo was not taken back"))
+
+	// A deployment tool that prunes what its repository lacks.
+	c.remove(settings)
+	tool := harness.NewWorkers(t)
+	tool.Repeat(200*time.Millisecond, func(context.Context, int) { _, _ = c.Request(http.MethodDelete, settings, "") })
+	c.undo("cm/settings", "-n", "shop").expect(t, 1, "configmap/settings in shop was deleted again")
+	tool.Stop()
+}
+
+func TestASuspendedUndoWritesNothingOnceTheControllersResume(t *testing.T) {
+	t.Parallel()
+	c := startWithControllers(t, harness.Native)
+	c.createNamespace("shop")
+	c.create(in("shop", "secrets"), `{metadata: {name: db}}`)
+	c.remove(in("shop", "secrets") + "/db")
+	arguments := c.undoArguments(c.Store.ClientURL, "secret/db", "-n", "shop", "--yes")
+	log := filepath.Join(t.TempDir(), "undo.log")
+	first := harness.MustValue(harness.StartDaemon(append([]string{c.Store.Binary}, arguments...), log))(t)
+	defer first.Kill()
+	harness.Await(t, "the pause", c.undoHoldsLease)
+	harness.Must(t, syscall.Kill(first.Pid(), syscall.SIGSTOP))
+	harness.Await(t, "the Lease to expire", func() bool { return !c.undoHoldsLease() })
+	harness.Must(t, syscall.Kill(first.Pid(), syscall.SIGCONT))
+	<-first.Exited()
+	output := string(harness.MustValue(os.ReadFile(log))(t))
+	if first.Succeeded() || !strings.Contains(output, "another has their Lease") || c.exists(in("shop", "secrets")+"/db") {
+		t.Fatalf("%s:\n%s", first.Ending(), output)
+	}
+	keelson(t, "", arguments...).expect(t, 0, "Done: create 1")
+}
+
+func TestADeletionThatHangsIsEnded(t *testing.T) {
+	t.Parallel()
+	c := startWithControllers(t, harness.Native)
+	c.Flags = nil // the server's own history
+	c.createNamespace("shop")
+	c.create(in("shop", "configmaps"), `{metadata: {name: guarded, finalizers: [example.com/guard]}}`)
+	for i := range 20 {
+		c.create(in("shop", "secrets"), `{metadata: {name: s%d}}`, i)
+	}
+	before := c.uids("shop", "configmaps", "secrets")
+	c.send(http.MethodDelete, in("", "namespaces")+"/shop", "")
+	// The namespace controller waits five seconds, so it deletes the objects after the plan was shown.
+	c.undo("namespace", "shop").expect(t, 0, "revive", "kubectl delete namespace/shop")
+	c.expectUIDs(before, "shop", "configmaps", "secrets")
+	guarded, phase := c.get(in("shop", "configmaps")+"/guarded"), c.get(in("", "namespaces")+"/shop").Status.Phase
+	harness.Must(t, harness.Expect(guarded.Metadata.DeletionTimestamp == "" && phase == "Active", "%s: %+v", phase, guarded))
+}

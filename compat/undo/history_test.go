@@ -1,0 +1,147 @@
+package undo
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"keelson/compat/harness"
+)
+
+type change struct {
+	Time                                *time.Time
+	Revision                            int64
+	Change, Object, Manager, Diff, Undo string
+	Hidden                              bool
+	Cascade                             []string
+}
+
+func history(t *testing.T, arguments ...string) []change {
+	t.Helper()
+	var out struct{ Changes []change }
+	r := keelson(t, "", append([]string{"history", "--output", "json"}, arguments...)...).expect(t, 0)
+	harness.Must(t, json.Unmarshal([]byte(r.stdout), &out))
+	return out.Changes
+}
+
+func expectChanges(t *testing.T, changes []change, wanted ...string) {
+	t.Helper()
+	var found []string
+	for _, each := range changes {
+		found = append(found, strings.Join(append([]string{each.Change + " " + each.Object}, each.Cascade...), ", "))
+	}
+	if !slices.Equal(found, wanted) {
+		t.Fatalf("the changes are %q, expected %q", found, wanted)
+	}
+}
+
+func snapshotOf(t *testing.T, store *harness.Server) string {
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	harness.Execute(t, harness.MustValue(harness.Tool("etcdctl"))(t), "--endpoints="+store.ClientURL, "snapshot", "save", file)
+	return "--snapshot=" + file
+}
+
+func TestHistoryOfRealObjects(t *testing.T) {
+	t.Parallel()
+	store, backups := startStore(t, harness.Native)
+	c, _ := startCluster(t, store, "--feature-gates=CBORServingAndStorage=true")
+	c.create(in("", "namespaces"), `{metadata: {name: shop}}`)
+	c.create(in("", "customresourcedefinitions"), `{metadata: {name: caches.example.com}, spec: {group: example.com, scope: Namespaced,
+    names: {plural: caches, kind: Cache, shortNames: [ch]}, versions: [{name: v1, served: true, storage: true,
+      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
+	c.createDeployment("shop", "")
+	c.create(in("shop", "secrets"), `{metadata: {name: db}}`)
+	c.create(in("shop", "caches.example.com"), `{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {size: 1}}`)
+	keelson(t, "", "backup", "now", "--endpoints="+store.ClientURL).expect(t, 0)
+	since := "--since=" + time.Now().Format(time.RFC3339Nano)
+	c.send(http.MethodPatch, in("shop", "deployments")+"/web/status", `{"status": {"replicas": 1}}`)
+	c.send(http.MethodPatch, in("shop", "deployments")+"/web?fieldManager=helm", `{"spec": {"replicas": 7}}`)
+	c.send(http.MethodPatch, in("shop", "secrets")+"/db", `{"metadata": {"labels": {"a": "CANARY"}}}`)
+	c.send(http.MethodPatch, in("shop", "caches.example.com")+"/a", `{"spec": {"size": 2}}`)
+	c.remove(in("", "customresourcedefinitions") + "/caches.example.com")
+	awaitArchived(t, store, c.revision())
+
+	later := []string{"changed deployment/web in shop", "changed secret/db in shop", "changed caches.example.com/a in shop",
+		"deleted customresourcedefinition/caches.example.com, caches.example.com/a in shop"}
+	all := append([]string{"created namespace/shop", "created deployment/web in shop", "created secret/db in shop", "created caches.example.com/a in shop"}, later...)
+	for _, source := range []string{backups, snapshotOf(t, store), "--endpoints=" + store.ClientURL} {
+		changes := history(t, source, "-n", "shop", "--diff")
+		expectChanges(t, changes, all...)
+		deployment, secret, cache := changes[4], changes[5], changes[6]
+		if deployment.Manager != "helm" || !strings.Contains(deployment.Diff, "-   replicas: 2\n+   replicas: 7\n") ||
+			strings.Contains(deployment.Diff, "manager") || (deployment.Time != nil) != (source == backups) {
+			t.Errorf("%s: %+v", source, deployment)
+		}
+		if !secret.Hidden || secret.Diff != "" || !strings.Contains(cache.Diff, `+     "size": 2`) {
+			t.Errorf("%s: %+v, %+v", source, secret, cache)
+		}
+	}
+	expectChanges(t, history(t, backups, "namespace/shop", since), later...)
+	expectChanges(t, history(t, backups, "deploy/web", "--all", since), later[0], later[0])
+	text := keelson(t, "", "history", backups, "--resource=secret", "--diff").expect(t, 0, "the value is hidden", "which has the revisions 1 to")
+	harness.Must(t, harness.Expect(!strings.Contains(text.stdout, "CANARY"), "%s", text.stdout))
+
+	// Without controllers there is no Lease to take.
+	c.undo("cache/a", "-n", "shop", backups).expect(t, 1, "has no Lease", "--controllers-stopped")
+	c.undo("cache/a", "-n", "shop", backups, "--controllers-stopped").expect(t, 0, "Done: create 2")
+	c.get(in("shop", "caches.example.com") + "/a")
+	c.undo("ch/a", "-n", "shop", backups).expect(t, 0, "nothing to write")
+	c.remove(in("shop", "secrets") + "/db")
+	c.send(http.MethodPatch, in("shop", "caches.example.com")+"/a", `{"spec": {"size": 3}}`)
+	c.remove(in("shop", "caches.example.com") + "/a")
+	c.undo("secret/db", "cache/a", "-n", "shop", backups).expect(t, 1, "undo them one at a time")
+	c.undo("deploy/wbe", "-n", "shop").expect(t, 1, "there is no deletion of deploy/wbe", "pass --backup-url")
+	command := strings.Fields(history(t, backups, "--endpoints="+store.ClientURL, "deploy/web", since)[0].Undo)
+	keelson(t, "y\n", append(command[1:], "--controllers-stopped")...).expect(t, 0, "Done: replace 1")
+}
+
+func TestHistoryOfARunningServerSaysHowFarItReaches(t *testing.T) {
+	t.Parallel()
+	for _, kind := range append(harness.Turn(t, harness.Seed(t), harness.Memory, harness.Native, harness.SQLite), harness.Etcd) {
+		store := harness.Start(t, harness.Options{Kind: kind})
+		client, endpoints := harness.Connect(t, store), "--endpoints="+store.ClientURL
+		expectChanges(t, history(t, endpoints))
+		for _, key := range []string{"a", "b", "b", "c"} {
+			harness.MustValue(client.Put(t.Context(), key, "1"))(t)
+		}
+		harness.MustValue(client.Delete(t.Context(), "a"))(t)
+		harness.MustValue(client.Compact(t.Context(), 3))(t)
+		expectChanges(t, history(t, endpoints), "changed b", "created c", "deleted a")
+		keelson(t, "", "history", endpoints).expect(t, 0, "which has the revisions 3 to 6", "pass --backup-url")
+		keelson(t, "", "history", endpoints, "--since=1h").expect(t, 1, "has no times")
+	}
+}
+
+// The first values are in the backup as plaintext, and only a later change shows that they are confidential.
+func TestDiffHidesWhatIsEncryptedLater(t *testing.T) {
+	t.Parallel()
+	store, backups := startStore(t, harness.Native)
+	put := func(values ...string) (revision int64) {
+		client := harness.Connect(t, store)
+		for i, value := range values {
+			for _, key := range []string{"/private/a", "/public/a"} {
+				revision = harness.MustValue(client.Put(t.Context(), key, fmt.Sprint(key, value, i)))(t).Header.Revision
+			}
+		}
+		return revision
+	}
+	awaitArchived(t, store, put("early", "early"))
+	keys := filepath.Join(t.TempDir(), "keys.yaml")
+	harness.Must(t, harness.WriteEncryptionConfig(keys, "prefixes: [/private/]", "key"))
+	store.Flags = append(store.Flags, "--encryption-config="+keys)
+	harness.Must(t, store.Restart())
+	awaitArchived(t, store, put("late"))
+	endpoints := "--endpoints=" + store.ClientURL
+	for _, flags := range [][]string{{backups}, {backups, "--encryption-config=" + keys}, {endpoints, "--encryption-config=" + keys}, {endpoints}} {
+		output := keelson(t, "", append([]string{"history", "--diff"}, flags...)...).expect(t, 0, "the value is hidden").stdout
+		showsPublic := flags[len(flags)-1] != endpoints
+		if strings.Contains(output, "+ /private/") || strings.Contains(output, "+ /public/alate") != showsPublic {
+			t.Errorf("%v:\n%s", flags, output)
+		}
+	}
+}
