@@ -30,7 +30,8 @@ Runs, for -run:
   tenants      the latency of 19 tenants beside one that floods the store
   ordinary     uneven syncs, busy cores, both, and 2 ms between members; -only chooses among them
   disks        slow and stalled disks, a frozen leader and a broken link; -only chooses among them
-  all          everything that docs/performance.md shows: the above, -members 3 and -kine. Some phases are
+  undo         keelson history over -objects archived changes, and the pause of keelson undo of 10,000 objects
+  all          everything that docs/performance.md shows: the above but undo, -members 3 and -kine. Some phases are
                smaller, so a missed goal does not fail it
 
 Flags:
@@ -55,7 +56,7 @@ var (
 
 	authToken = flag.String("auth-token", "simple", "the server's --auth-token in the phase \"authenticated\"")
 
-	objects    = flag.Int("objects", 0, "objects of large-store (default 400,000) and of growth (default 2,000,000)")
+	objects    = flag.Int("objects", 0, "objects of large-store (default 400,000) and of growth (default 2,000,000); changes of undo (default 1,000,000)")
 	valueBytes = flag.Int("value-bytes", 0,
 		"size of an object in headline, large-store and cluster (default 4096), and in growth (default 1024)")
 	memoryLimit = flag.Int64("memory-limit-bytes", 0, "Keelson's --memory-limit-bytes, against etcd and in growth")
@@ -69,7 +70,7 @@ type run func() (bool, error)
 
 var runs = map[string]run{
 	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
-	"tenants": tenants, "ordinary": ordinary, "disks": disks,
+	"tenants": tenants, "ordinary": ordinary, "disks": disks, "undo": undoRun,
 }
 
 // allRuns are those of -run all.

@@ -204,7 +204,9 @@ def main(command: str, arguments: list[str]) -> int:
         return soak(arguments)
     if command == "bench":
         words = {word for argument in arguments for word in argument.lstrip("-").replace("=", ",").split(",")}
-        return measure("bench", arguments, ("etcd", "kine") if words & {"kine", "all"} else ("etcd",))
+        tools = ("etcd", "kine") if words & {"kine", "all"} else ("etcd",)
+        kubernetes = ("kube-apiserver", "kube-controller-manager") if "undo" in words else ()
+        return measure("bench", arguments, tools + kubernetes)
     if command == "swap":
         peers = [tool for tool in ("etcd", "kine") if any(word.startswith(tool) for word in arguments)]
         return measure("swap", arguments, ("kube-apiserver", *peers))
