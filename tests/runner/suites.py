@@ -228,7 +228,8 @@ CI = [
     _share("console", 10, "ConfidentialValues|AuthOnLoopback|HostHeader|SchemaIsCurrent"),
     replace(BY_NAME["package"], share="the image", seconds=45, selections=(Selection("packaging", _only("Image")),)),
     BY_NAME["flags"],
-    _share("undo", 120, "Accidents|HistoryOfRealObjects|DiffHides.*|Restore.*", BY_NAME["undo"].tools),
+    _share("undo", 120, "Accidents|KilledUndoUnderBothEncryptions|HistoryOfRealObjects|DiffHidesWhatIsEncryptedLater|"
+                        "RestoreNeedsOnlyTheKeysOfItsPrefix|RestoreSkipsWhatWouldDoHarm", BY_NAME["undo"].tools),
     BY_NAME["metrics"],
     BY_NAME["deploy"],
     _programs("tsan", 90, "backends_contract_test", "transport_test", "shim_watch_test"),
