@@ -36,7 +36,6 @@ void Configuration::add_prefix(std::string_view prefix, const std::vector<size_t
   }
 }
 
-// Any prefix of `key` is also a prefix of every entry that sorts between the two.
 bool Configuration::lists_key_for(std::string_view key) const {
   const PrefixEntry* entry = find(key);
   return entry != nullptr && std::ranges::any_of(entry->providers, [&](size_t i) {
@@ -44,6 +43,7 @@ bool Configuration::lists_key_for(std::string_view key) const {
          });
 }
 
+// Any prefix of `key` is also a prefix of every entry that sorts between the two.
 const PrefixEntry* Configuration::find(std::string_view key) const {
   const auto after = std::upper_bound(
       prefixes.begin(), prefixes.end(), key,
