@@ -31,9 +31,11 @@ class HistoryPrinter {
     const bool is_first = rows_++ == 0;
     if (!json_) return print_result((is_first ? heading(row) : "") + text_of(row));
     nlohmann::ordered_json json = undo::row_json(row, context_);
-    if (has_values(row)) json["hidden"] = hidden_.hides(row);
-    if (has_values(row) && !hidden_.hides(row))
-      json["diff"] = diff_values(*row.old_value, *row.new_value);
+    if (has_values(row)) {
+      const bool is_hidden = hidden_.hides(row);
+      json["hidden"] = is_hidden;
+      if (!is_hidden) json["diff"] = diff_values(*row.old_value, *row.new_value);
+    }
     print_result((is_first ? kJsonStart : ",") + json_line(json));
   }
 

@@ -20,8 +20,8 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
-std::vector<std::string> prerequisites(const States& states, const Ownership& past,
-                                       const kubernetes::ObjectKey& object, const Entry& entry) {
+std::vector<std::string> prerequisites(const Ownership& past, const kubernetes::ObjectKey& object,
+                                       const Entry& entry) {
   std::vector<std::string> out = {object.namespace_key(), object.definition_key()};
   for (const std::string_view owner : past.owners_of(object.key())) out.emplace_back(owner);
   if (entry.object != nullptr && entry.object->binding) {
@@ -30,7 +30,6 @@ std::vector<std::string> prerequisites(const States& states, const Ownership& pa
                                         binding.claim_name}
                       .key());
   }
-  std::erase_if(out, [&](const std::string& key) { return !states.past.contains(key); });
   return out;
 }
 
@@ -72,7 +71,7 @@ std::vector<Position> find_positions(const States& states, const Ownership& past
     // An operator acts on a custom resource as a controller does on a workload.
     positions[i].makes_objects =
         std::ranges::count(kWorkloads, object->directory) > 0 || !object->definition_key().empty();
-    for (const std::string& key : prerequisites(states, past, *object, entry)) {
+    for (const std::string& key : prerequisites(past, *object, entry)) {
       const auto found = index.find(key);
       if (found != index.end() && found->second != i) followers[found->second].push_back(i);
     }
