@@ -97,6 +97,8 @@ std::optional<Finding> Checks::check_own_replacement(std::string_view key) const
     return found(Hazard::kUnreadable, key, "it may have been created again" + cause);
   if (object->directory == kubernetes::kClaims || object->directory == kubernetes::kVolumes)
     return found(Hazard::kUnreadable, key, "its volume may be in use" + cause);
+  if (object->directory == kubernetes::kDefinitions)
+    return found(Hazard::kUnreadable, key, "it may have stored a newer version since" + cause);
   return std::nullopt;
 }
 
@@ -126,7 +128,7 @@ std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
 // The garbage collector honours finalizers, but they would delete the volume or the load balancer.
 // And one that the plan leaves alone for its other UID would be lost in both versions.
 bool Checks::is_worth_keeping(std::string_view dependent) const {
-  if (named_.contains(dependent)) return false;
+  if (named_.contains(dependent) && !unwritten_dependents_.contains(dependent)) return false;
   if (derivation_of(states_.live, states_.root, dependent) != Derivation::kNone) return false;
   const Entry &live = *find_entry(states_.live, dependent),
               *past = find_entry(states_.past, dependent);
@@ -134,20 +136,54 @@ bool Checks::is_worth_keeping(std::string_view dependent) const {
          states_.parse(dependent)->is_container() || past != nullptr;
 }
 
-std::optional<Finding> Checks::check_dependents(std::string_view key) const {
-  std::vector<std::string_view> doomed = {key};
-  std::set<std::string_view> seen = {key};
-  for (size_t i = 0; i < doomed.size(); ++i) {
-    for (const std::string_view dependent : live_.dependents_of(doomed[i])) {
-      if (!seen.insert(dependent).second) continue;
-      doomed.push_back(dependent);
-      if (!is_worth_keeping(dependent)) continue;
-      return found(Hazard::kDependentInUse, key,
-                   "the garbage collector would then delete " + states_.describe(dependent) +
-                       ", which is not named");
+std::vector<std::string_view> Checks::all_dependents(std::string_view key) const {
+  std::vector<std::string_view> out = live_.dependents_of(key);
+  std::set<std::string_view> seen(out.begin(), out.end());
+  seen.insert(key);
+  for (size_t i = 0; i < out.size(); ++i) {
+    for (const std::string_view dependent : live_.dependents_of(out[i])) {
+      if (seen.insert(dependent).second) out.push_back(dependent);
     }
   }
+  return out;
+}
+
+std::optional<Finding> Checks::check_dependents(std::string_view key) const {
+  for (const std::string_view dependent : all_dependents(key)) {
+    if (!is_worth_keeping(dependent)) continue;
+    return found(
+        Hazard::kDependentInUse, key,
+        "the garbage collector would then delete " + states_.describe(dependent) +
+            (named_.contains(dependent) ? ", which cannot be set back" : ", which is not named"));
+  }
   return std::nullopt;
+}
+
+bool Checks::protect_unwritten_dependents(const Plan& plan) {
+  const size_t known = unwritten_dependents_.size();
+  for (const Step& step : plan.steps) {
+    const Entry *past = find_entry(states_.past, step.key),
+                *live = find_entry(states_.live, step.key);
+    if (step.action == Action::kSkip || live == nullptr) continue;
+    const bool ends_object = past == nullptr || compare_identity(*past, *live) != Identity::kSame;
+    if (!ends_object) continue;
+    for (const std::string_view dependent : all_dependents(step.key)) {
+      // One that did not exist then can only be named to have it deleted.
+      const bool is_wanted_back = named_.contains(dependent) && states_.past.contains(dependent);
+      if (is_wanted_back && !is_written(dependent)) unwritten_dependents_.insert(dependent);
+    }
+  }
+  if (unwritten_dependents_.size() == known) return false;
+  written_.clear();
+  return true;
+}
+
+std::optional<Finding> Checks::check_lease(std::string_view key) const {
+  const std::optional<ObjectKey> object = states_.parse(key);
+  const bool is_lease = object && object->directory == kubernetes::kLeases &&
+                        !find_entry(states_.past, key)->is_plain_data();
+  if (!is_lease) return std::nullopt;
+  return found(Hazard::kLeaderLease, key, "setting back a Lease could make two leaders");
 }
 
 // What naming the object does not override comes first.

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "backends/transfer/undo/plan/ownership.h"
 #include "backends/transfer/undo/plan/plan.h"
@@ -26,6 +27,8 @@ class Checks {
   std::optional<Finding> check_replacement(std::string_view key) const;
   // Whether removing the live value does.
   std::optional<Finding> check_removal(std::string_view key) const;
+  // Whether the key is that of a Lease, which its holder would take for the present state.
+  std::optional<Finding> check_lease(std::string_view key) const;
   // Whether kube-apiserver would fail to decrypt the past value, and whether that is unknown.
   std::optional<Finding> check_api_server_key(std::string_view key) const;
   std::optional<Finding> check_unconfirmed_key(std::string_view key) const;
@@ -50,12 +53,19 @@ class Checks {
   // Whether the past claim would lack its volume. Call it after all writes are recorded.
   std::optional<Finding> check_claim(std::string_view key) const;
 
+  // An owner may be replaced if its dependents are named, on trust that they are replaced too. This
+  // finds those that the finished plan leaves to the garbage collector instead. If there are any,
+  // it returns true, and the plan must be made again. The checks then protect them.
+  bool protect_unwritten_dependents(const Plan& plan);
+
  private:
   // Null if the key will be absent, or its object is being deleted.
   const Entry* after_writes(std::string_view key) const;
   bool owner_will_exist(std::string_view key, const kubernetes::OwnerReference& owner) const;
   std::optional<Finding> check_own_replacement(std::string_view key) const;
   std::optional<Finding> check_own_removal(std::string_view key) const;
+  // What the garbage collector may delete once the live object has ended.
+  std::vector<std::string_view> all_dependents(std::string_view key) const;
   // For a write that ends the live object.
   std::optional<Finding> check_dependents(std::string_view key) const;
   bool is_worth_keeping(std::string_view dependent) const;
@@ -67,6 +77,7 @@ class Checks {
   const Ownership past_, live_;
   std::multimap<std::string, std::string_view> live_users_;  // of addresses and disks
   std::set<std::string, std::less<>> written_;
+  std::set<std::string_view> unwritten_dependents_;
 };
 
 }  // namespace keelson::undo

@@ -10,8 +10,8 @@ namespace {
 
 class RestorePlanner {
  public:
-  RestorePlanner(const States& states, const RestoreRequest& request)
-      : states_(states), request_(request), checks_(states, request.named) {}
+  RestorePlanner(const States& states, const RestoreRequest& request, Checks& checks)
+      : states_(states), request_(request), checks_(checks) {}
 
   Plan plan() && {
     for (const std::string& key : request_.keys) add_write(key);
@@ -34,16 +34,9 @@ class RestorePlanner {
     return plan_.refuses(std::move(finding), request_.named);
   }
 
-  std::optional<Finding> check_lease(const std::string& key, const Entry& live) const {
-    const std::optional<kubernetes::ObjectKey> object = states_.parse(key);
-    if (!object || object->directory != kubernetes::kLeases || live.is_plain_data())
-      return std::nullopt;
-    return Finding{Hazard::kLeaderLease, key, "setting back a Lease could make two leaders"};
-  }
-
   Action choose_action(const std::string& key, const Entry* live) {
     if (live != nullptr) {
-      if (request_.skip_existing || refuses(check_lease(key, *live))) return kSkip;
+      if (request_.skip_existing || refuses(checks_.check_lease(key))) return kSkip;
       std::optional<Finding> finding = checks_.check_replacement(key);
       // Only its status differs, so there is nothing to miss.
       const bool has_only_run = finding && finding->hazard == Hazard::kHasRun &&
@@ -83,14 +76,17 @@ class RestorePlanner {
 
   const States& states_;
   const RestoreRequest& request_;
-  Checks checks_;
+  Checks& checks_;
   Plan plan_;
 };
 
 }  // namespace
 
 Plan plan_restore(const States& states, const RestoreRequest& request) {
-  return RestorePlanner(states, request).plan();
+  for (Checks checks(states, request.named);;) {
+    Plan plan = RestorePlanner(states, request, checks).plan();
+    if (!checks.protect_unwritten_dependents(plan)) return plan;
+  }
 }
 
 }  // namespace keelson::undo

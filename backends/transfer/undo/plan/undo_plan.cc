@@ -28,8 +28,8 @@ std::optional<Finding> check_cluster(const States& states) {
 
 class UndoPlanner {
  public:
-  UndoPlanner(const States& states, const UndoRequest& request)
-      : states_(states), request_(request), checks_(states, request.named) {}
+  UndoPlanner(const States& states, const UndoRequest& request, Checks& checks)
+      : states_(states), request_(request), checks_(checks) {}
 
   Plan plan() && {
     if (refuses(check_cluster(states_))) return std::move(plan_);
@@ -79,10 +79,8 @@ class UndoPlanner {
 
   void consider(const std::string& key) {
     const Entry &past = states_.past.at(key), *live = find_entry(states_.live, key);
-    const std::string_view directory = states_.parse(key)->directory;
-    if (directory == kubernetes::kLeases) {
-      plan_.leave_out({Hazard::kLeaderLease, key, "setting back a Lease could make two leaders"});
-    } else if (past.is_terminating()) {
+    if (refuses(checks_.check_lease(key))) return;
+    if (past.is_terminating()) {
       if (!is_named(key)) return;
       plan_.leave_out({Hazard::kTerminating, key, "it was being deleted then; go further back"});
     } else if (live != nullptr && has_same_content(past, *live)) {
@@ -137,9 +135,10 @@ class UndoPlanner {
   }
 
   void consider_changed(const std::string& key, const Entry& live) {
-    const bool is_asked_for =
+    const bool is_set_back =
         request_.mistake == Mistake::kChange && is_named_or_inside(request_, *states_.parse(key));
-    if (!is_asked_for) return;
+    const bool returns_to_its_owner = is_named(key) && checks_.changes_owners(key);
+    if (!is_set_back && !returns_to_its_owner) return;
     if (derivation(states_.past, key) != Derivation::kNone && !is_named(key)) {
       ++plan_.left_to_controllers;
       return;
@@ -177,17 +176,24 @@ class UndoPlanner {
     if (!refuses(checks_.check_removal(key))) add_candidate(key, Action::kRemove);
   }
 
+  // For an object that is missing or differs, given the writes so far.
+  bool is_replaced_by_controller(const std::string& key) const {
+    switch (derivation(states_.past, key)) {
+      case Derivation::kNone:
+        return false;
+      case Derivation::kWithController:
+        return std::ranges::none_of(checks_.past_ownership().owners_of(key), [&](auto owner) {
+          return checks_.is_written(owner) && !states_.live.contains(owner);
+        });
+      case Derivation::kFixedName:
+      case Derivation::kMadeAnew:
+        break;
+    }
+    return checks_.check_owners(key).has_value();
+  }
+
   bool fits_surroundings(const std::string& key) {
-    const std::vector<std::string_view> owners = checks_.past_ownership().owners_of(key);
-    const Derivation derived = derivation(states_.past, key);
-    const bool comes_with_owner = std::ranges::any_of(owners, [&](std::string_view owner) {
-      return checks_.is_written(owner) && !states_.live.contains(owner);
-    });
-    std::optional<Finding> orphan = checks_.check_owners(key);
-    const bool is_replaced_by_controller = derived == Derivation::kWithController
-                                               ? !comes_with_owner
-                                               : derived != Derivation::kNone && orphan.has_value();
-    if (is_replaced_by_controller && !is_named(key)) {
+    if (!is_named(key) && is_replaced_by_controller(key)) {
       ++plan_.left_to_controllers;
       return false;
     }
@@ -195,9 +201,10 @@ class UndoPlanner {
         refuses(checks_.check_addresses(key)) || refuses(checks_.check_volume(key)) ||
         refuses(checks_.check_stored_version(key)))
       return false;
-    if (!orphan) return true;
-    if (!owners.empty() || checks_.changes_owners(key)) return !refuses(std::move(orphan));
-    // The store never had its owner. An aggregated API server may.
+    std::optional<Finding> orphan = checks_.check_owners(key);
+    const bool store_had_an_owner = !checks_.past_ownership().owners_of(key).empty();
+    if (store_had_an_owner || checks_.changes_owners(key)) return !refuses(std::move(orphan));
+    // An aggregated API server may have its owner.
     plan_.warn(std::move(orphan));
     return true;
   }
@@ -234,7 +241,7 @@ class UndoPlanner {
 
   const States& states_;
   const UndoRequest& request_;
-  Checks checks_;
+  Checks& checks_;
   std::vector<Step> candidates_;  // before the checks that depend on their order
   Plan plan_;
 };
@@ -242,7 +249,10 @@ class UndoPlanner {
 }  // namespace
 
 Plan plan_undo(const States& states, const UndoRequest& request) {
-  return UndoPlanner(states, request).plan();
+  for (Checks checks(states, request.named);;) {
+    Plan plan = UndoPlanner(states, request, checks).plan();
+    if (!checks.protect_unwritten_dependents(plan)) return plan;
+  }
 }
 
 std::map<std::string, Revision> overwritten_by(const Plan& plan, const Entries& live) {

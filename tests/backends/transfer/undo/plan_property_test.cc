@@ -45,6 +45,7 @@ class RandomAccident {
     past = live = entries_of(objects_);
     for (size_t i = 1 + below(6); i > 0; --i) damage();
     for (size_t i = 1 + below(2); i > 0; --i) request.named.insert(pick().key());
+    if (below(3) == 0) deploy_again();
     request.mistake = below(2) == 0 ? Mistake::kDeletion : Mistake::kChange;
   }
 
@@ -91,6 +92,25 @@ class RandomAccident {
     std::vector<Stored> added;
     if (kind == 4) add_object(added);
     for (const Stored& each : added) put(each, 2);
+    collect_garbage(live);
+  }
+
+  // An object gets a new UID and adopts its dependents. The operator names some of them.
+  void deploy_again() {
+    const Stored& owner = objects_[below(objects_.size())];
+    if (!live.contains(owner.key())) return;
+    const Stored again = owner.uid(std::to_string(random_()));
+    live[owner.key()] = entry_of(owner.key(), again.value(), 2);
+    request.named.insert(owner.key());
+    const std::string& old_uid = past.at(owner.key()).object->uid;
+    for (const Stored& each : objects_) {
+      const auto& owners = past.at(each.key()).object->owners;
+      if (std::ranges::count(owners, old_uid, &kubernetes::OwnerReference::uid) == 0) continue;
+      const Stored adopted = each.with("/metadata/ownerReferences", nullptr).owned_by(again);
+      live[each.key()] = entry_of(each.key(), adopted.value());
+      if (below(4) != 0) request.named.insert(each.key());
+      if (below(4) == 0) past.at(each.key()).readability = Readability::kRejected;
+    }
     collect_garbage(live);
   }
 
@@ -150,7 +170,8 @@ Entries expect_sound(const RandomAccident& accident, const Plan& plan) {
   // The garbage collector follows only the end of an owner, which the plan shows.
   const bool may_collect = std::ranges::any_of(plan.steps, ends_an_object);
   for (const auto& [key, entry] : accident.live) {
-    const bool is_guarded = !entry.object->volume.empty() && !accident.request.named.contains(key);
+    const bool is_given_up = accident.request.named.contains(key) && !accident.past.contains(key);
+    const bool is_guarded = !entry.object->volume.empty() && !is_given_up;
     if (planned.contains(key) || (may_collect && !is_guarded && !store.contains(key))) continue;
     EXPECT_TRUE(store.contains(key) && store.at(key).digest == entry.digest) << key;
   }

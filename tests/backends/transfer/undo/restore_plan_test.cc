@@ -67,6 +67,23 @@ TEST(RestorePlanTest, GivesNoLiveObjectAnOwnerThatIsGone) {
               ::testing::Contains("owner_gone leaves out persistentvolumeclaims/shop/data"));
 }
 
+TEST(RestorePlanTest, AnOwnerStaysIfANamedDependentIsSkipped) {
+  const Stored set("StatefulSet", "statefulsets/shop/db"), secret("Secret", "secrets/shop/db");
+  Entries past = entries_of({set, secret.owned_by(set)});
+  past[secret.key()].readability = Readability::kRejected;
+  const Entries live = entries_of({set.uid("2"), secret.uid("3").owned_by(set.uid("2"))});
+  EXPECT_THAT(steps_of(restore_all(past, live, {set.key(), secret.key()})),
+              ::testing::Each(::testing::StartsWith("skip")));
+}
+
+TEST(RestorePlanTest, SkipsADefinitionWhoseVersionsItCannotRead) {
+  const std::string key = definition("databases").key();
+  const Plan plan = restore_all({{key, entry_of(key, "k8s:enc:aescbc:v1:key:old")}},
+                                {{key, entry_of(key, "k8s:enc:aescbc:v1:key:new")}});
+  EXPECT_THAT(findings_of(plan),
+              ::testing::ElementsAre(::testing::StartsWith("unreadable leaves out")));
+}
+
 TEST(RestorePlanTest, WarnsOfWhatKubernetesWillDeleteAgain) {
   const Stored tenant("Tenant", "example.com/tenants/a");
   const Plan plan = restore_all(entries_of({name_space("shop").owned_by(tenant),

@@ -182,6 +182,36 @@ TEST_F(UndoPlanTest, NamingAnOwnerDoesNotGiveItsClaimToTheGarbageCollector) {
       ElementsAre("replace statefulsets/shop/db", "replace persistentvolumeclaims/shop/data"));
 }
 
+TEST_F(UndoPlanTest, AnOwnerStaysIfANamedDependentCannotBeSetBack) {
+  const Stored set("StatefulSet", "statefulsets/shop/db"), again = set.uid("2");
+  past_ = entries_of({shop_, set, secret_.owned_by(set)});
+  past_[secret_.key()].readability = Readability::kRejected;
+  live_ = entries_of({shop_, again, secret_.uid("3").owned_by(again)});
+  const Plan plan = undo({set, secret_});
+  EXPECT_THAT(steps_of(plan), IsEmpty());
+  EXPECT_THAT(findings_of(plan),
+              ::testing::IsSupersetOf({"dependent_in_use leaves out statefulsets/shop/db",
+                                       "retired_key leaves out secrets/shop/db"}));
+}
+
+TEST_F(UndoPlanTest, ANamedClaimThatANewOwnerHasAdoptedReturnsToTheOldOne) {
+  const Stored set("StatefulSet", "statefulsets/shop/db"), again = set.uid("2");
+  past_ = entries_of({shop_, set, data_.owned_by(set), retained_});
+  live_ = entries_of({shop_, again, data_.owned_by(again), retained_});
+  EXPECT_THAT(
+      steps_of(undo({set, data_})),
+      ElementsAre("replace statefulsets/shop/db", "replace persistentvolumeclaims/shop/data"));
+  EXPECT_THAT(steps_of(undo({data_})), IsEmpty());
+}
+
+TEST_F(UndoPlanTest, ANewDependentThatIsNamedGoesWithItsOwner) {
+  const Stored again = web_.uid("2");
+  past_ = entries_of({shop_, web_});
+  live_ = entries_of({shop_, again, data_.owned_by(again)});
+  EXPECT_THAT(steps_of(undo({web_})), IsEmpty());
+  EXPECT_THAT(steps_of(undo({web_, data_})), ElementsAre("replace deployments/shop/web"));
+}
+
 TEST_F(UndoPlanTest, AWorkloadBringsBackTheClaimsOfItsPods) {
   const Stored set("StatefulSet", "statefulsets/shop/db");
   const Stored pod = Stored("Pod", "pods/shop/db-0")
