@@ -10,6 +10,7 @@
 #include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
 #include "api/kubernetes/objects/leader_lease.h"
+#include "api/kubernetes/objects/node_ports.h"
 #include "api/kubernetes/objects/object.h"
 #include "shim/console/host_check.h"
 #include "shim/console/kube_protobuf.h"
@@ -47,6 +48,8 @@ void show(std::string_view stored) {
 }
 
 void read_as_object(std::string_view stored) {
+  constexpr int64_t kPorts[] = {1, 30'080};
+  kubernetes::take_node_ports(stored, kPorts);
   const kubernetes::Document document(stored);
   if (!document.is_object()) return;
   kubernetes::read_object(document);

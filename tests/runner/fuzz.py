@@ -48,6 +48,7 @@ PARSERS = (
     "api/kubernetes/objects/cbor.cc",
     "api/kubernetes/objects/document.cc",
     "api/kubernetes/objects/kube_schema.cc",
+    "api/kubernetes/objects/node_ports.cc",
     "shim/console/host_check.cc",
     "shim/console/kube_protobuf.cc",
     "shim/console/value_text.cc",

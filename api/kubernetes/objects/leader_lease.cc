@@ -1,7 +1,5 @@
 #include "api/kubernetes/objects/leader_lease.h"
 
-#include <algorithm>
-#include <initializer_list>
 #include <nlohmann/json.hpp>
 
 #include "api/base/check.h"
@@ -9,24 +7,10 @@
 #include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
 #include "api/kubernetes/objects/document.h"
+#include "api/kubernetes/objects/protobuf_edit.h"
 
 namespace keelson::kubernetes {
 namespace {
-
-std::string without_fields(std::string_view message, std::initializer_list<uint32_t> numbers) {
-  std::string out;
-  const char* start = message.data();
-  for (base::wire::Reader reader(message); reader.next(); start = reader.end_of_field()) {
-    if (std::ranges::count(numbers, reader.field()) == 0) out.append(start, reader.end_of_field());
-  }
-  return out;
-}
-
-std::string with_field(std::string_view message, uint32_t number, std::string_view content) {
-  std::string out = without_fields(message, {number});
-  base::wire::append_message(out, number, content);
-  return out;
-}
 
 std::string write_protobuf_spec(std::string_view old_spec, const LeaderRecord& record) {
   constexpr uint32_t kHolderIdentity = 1, kLeaseDurationSeconds = 2, kRenewTime = 4;
@@ -55,15 +39,12 @@ std::optional<LeaderRecord> read_leader_record(std::string_view stored) {
 }
 
 std::string write_leader_record(std::string_view stored, const LeaderRecord& record) {
-  constexpr size_t kMagicBytes = 4;
-  constexpr uint32_t kEnvelopeObject = 2, kLeaseSpec = 2;
+  constexpr uint32_t kLeaseSpec = 2;
   std::string buffer;
   const std::string_view value = decompress(stored, buffer).value_or("");
-  if (const std::optional<Envelope> envelope = parse_envelope(value)) {
+  if (parse_envelope(value)) {
     const std::string spec = write_protobuf_spec(Document(value).root()["spec"].text(), record);
-    const std::string lease = with_field(envelope->object, kLeaseSpec, spec);
-    return std::string(value.substr(0, kMagicBytes)) +
-           with_field(value.substr(kMagicBytes), kEnvelopeObject, lease);
+    return with_object_field(value, kLeaseSpec, spec);
   }
   const std::unique_ptr<nlohmann::json> lease = parse_json_or_cbor(value);
   KEELSON_CHECK(lease != nullptr, "the value is a Lease");

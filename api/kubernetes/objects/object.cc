@@ -25,17 +25,18 @@ VolumeBinding read_binding(const Field& volume) {
   return out;
 }
 
-std::vector<std::string> read_addresses(const Field& spec) {
-  std::vector<std::string> out;
+void read_service(const Field& spec, Object& out) {
   for (const Field& address : spec.list("clusterIPs")) {
-    if (address.text() != "None") out.push_back("address " + address.text());
+    if (address.text() != "None") out.addresses.push_back("address " + address.text());
   }
   std::vector<Field> ports = {spec["healthCheckNodePort"]};
   for (const Field& port : spec.list("ports")) ports.push_back(port["nodePort"]);
   for (const Field& port : ports) {
-    if (port.integer() != 0) out.push_back("node port " + std::to_string(port.integer()));
+    if (port.integer() == 0) continue;
+    out.node_ports.push_back(port.integer());
+    out.addresses.push_back("node port " + std::to_string(port.integer()));
   }
-  return out;
+  out.selects_pods = !spec.list("selector").empty();
 }
 
 Definition read_definition(const Field& definition) {
@@ -62,10 +63,7 @@ void read_core_kind(const Document& document, Object& out) {
   }
   if (kind == "PersistentVolumeClaim") out.volume = spec["volumeName"].text();
   if (kind == "PersistentVolume") out.binding = read_binding(document.root());
-  if (kind == "Service") {
-    out.addresses = read_addresses(spec);
-    out.selects_pods = !spec.list("selector").empty();
-  }
+  if (kind == "Service") read_service(spec, out);
 }
 
 }  // namespace

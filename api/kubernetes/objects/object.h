@@ -52,7 +52,8 @@ struct Object {
   std::optional<VolumeBinding> binding;  // of a PersistentVolume
   // Of a Service, as a message names them: "address 10.96.0.7" and "node port 30080".
   std::vector<std::string> addresses;
-  bool selects_pods = false;  // a Service whose endpoints a controller maintains
+  std::vector<int64_t> node_ports;  // likewise
+  bool selects_pods = false;        // a Service whose endpoints a controller maintains
   std::optional<Definition> definition;
 
   // Null if no controller manages it.

@@ -42,6 +42,8 @@ void console_seeds(const Sink& sink) {
   const std::string lease_type = kube_field(1, "coordination.k8s.io/v1") + kube_field(2, "Lease");
   const std::string lease = kube_field(1, metadata) + kube_field(2, kube_field(4, time));
   sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, lease_type) + kube_field(2, lease));
+  sink("fuzz_console", std::string("k8s\0", 4) + kube_field(1, kube_field(2, "RangeAllocation")) +
+                           kube_field(2, kube_field(2, "30000-32767") + kube_field(3, "a")));
   sink("fuzz_console", R"({"apiVersion":"v1","kind":"Service","metadata":{"finalizers":["a"],)"
                        R"("deletionTimestamp":"2026-01-31T14:05:00Z","ownerReferences":[{}]},)"
                        R"("spec":{"ports":[{"nodePort":1}]}})");

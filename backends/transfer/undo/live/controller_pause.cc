@@ -7,7 +7,6 @@
 #include "api/base/waiter.h"
 #include "api/kubernetes/compression.h"
 #include "api/proto/rpc.pb.h"
-#include "backends/storage/crypt/kube/kube_values.h"
 #include "backends/transfer/backup/format/layout.h"
 
 namespace keelson::undo {
@@ -80,11 +79,8 @@ absl::StatusOr<bool> ControllerPause::write(const StoredLease& old, const std::s
   Write write;
   write.step = {key_, Action::kReplace};
   write.live = values_.read({key_, old.value, 0, old.mod});
-  write.value = kubernetes::write_leader_record(old.plaintext, record);
-  if (old.plaintext != old.value) {
-    write.value =
-        *crypt::encrypt_kube_value(*values_.api_server_keys(), key_, old.value, write.value);
-  }
+  write.value =
+      values_.encrypt_like(key_, old.value, kubernetes::write_leader_record(old.plaintext, record));
   next_renewal_ = server_.clock().now() + kRenewalInterval;
   KEELSON_ASSIGN_OR_RETURN(const WriteOutcome outcome, perform_write(server_, write, values_));
   return outcome == WriteOutcome::kDone;

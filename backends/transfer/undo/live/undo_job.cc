@@ -11,6 +11,7 @@
 #include "backends/transfer/undo/history/history.h"
 #include "backends/transfer/undo/live/key_checks.h"
 #include "backends/transfer/undo/live/plan_writer.h"
+#include "backends/transfer/undo/live/port_reservation.h"
 #include "backends/transfer/undo/live/states.h"
 #include "backends/transfer/undo/plan/undo_scope.h"
 
@@ -207,6 +208,13 @@ absl::Status UndoJob::plan_again_and_write(absl::FunctionRef<void()> before_writ
   }
   KEELSON_ASSIGN_OR_RETURN(outcome.revision_before, with_.server.revision(options_.root));
   before_writing();
+  if (const absl::Status reserved = reserve_node_ports(states(), plan_, with_.values, with_.server);
+      !reserved.ok()) {
+    with_.tell(
+        "warning: create no other Service with a node port for three minutes. Those of the plan "
+        "were not reserved: " +
+        base::error_text(reserved));
+  }
   const auto progress = [&](size_t done) { with_.progress("writing", done, writes.size()); };
   KEELSON_ASSIGN_OR_RETURN(
       outcome.conflicts,

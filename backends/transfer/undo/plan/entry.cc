@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/base/check.h"
 #include "backends/storage/crypt/kube/kube_values.h"
 
 namespace keelson::undo {
@@ -53,6 +54,15 @@ std::optional<std::string_view> ValueReader::plaintext(std::string_view key, std
   const auto result = crypt::decrypt_kube_value(*keys_, key, value, *header, buffer);
   if (result != crypt::KubeDecryptResult::kDecrypted) return std::nullopt;
   return buffer;
+}
+
+std::string ValueReader::encrypt_like(std::string_view key, std::string_view earlier,
+                                      std::string_view plaintext) const {
+  if (!crypt::parse_kube_header(earlier)) return std::string(plaintext);
+  std::optional<std::string> out;
+  if (keys_ != nullptr) out = crypt::encrypt_kube_value(*keys_, key, earlier, plaintext);
+  KEELSON_CHECK(out.has_value(), "the earlier value can be decrypted");
+  return *std::move(out);
 }
 
 Entry ValueReader::read(const model::KeyValue& kv) const {

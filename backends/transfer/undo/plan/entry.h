@@ -58,6 +58,9 @@ class ValueReader {
   // `value` itself, or a view of `buffer`. Nothing if it cannot be decrypted.
   std::optional<std::string_view> plaintext(std::string_view key, std::string_view value,
                                             std::string& buffer) const;
+  // `plaintext`, encrypted as the `earlier` value of the key is. REQUIRES: that can be decrypted.
+  std::string encrypt_like(std::string_view key, std::string_view earlier,
+                           std::string_view plaintext) const;
   // Sets Entry::readability only if it has the configuration.
   Entry read(const model::KeyValue& kv) const;
 

@@ -8,6 +8,7 @@
 #include "api/base/wire.h"
 #include "api/kubernetes/objects/cbor.h"
 #include "api/kubernetes/objects/leader_lease.h"
+#include "api/kubernetes/objects/node_ports.h"
 #include "tests/support/compressed_object.h"
 
 namespace keelson::kubernetes {
@@ -114,6 +115,18 @@ TEST(LeaderLeaseTest, RewritesTheRecordAndNothingElse) {
     EXPECT_EQ(document.root()["spec"]["leaseTransitions"].integer(), 3);
   }
   EXPECT_FALSE(read_leader_record(protobuf("v1", "Pod", field(1, ""))).has_value());
+}
+
+TEST(NodePortsTest, SetsTheBitsOfPortsWithinTheRange) {
+  const auto allocation = [](const std::string& range, const std::string& bitmap) {
+    return protobuf("v1", "RangeAllocation", field(1, "") + field(2, range) + field(3, bitmap));
+  };
+  const std::vector<int64_t> ports = {80, 30'000, 30'017, 40'000};
+  const std::string taken = allocation("30000-32767", "\x02\x00\x81"s);
+  EXPECT_EQ(take_node_ports(allocation("30000-32767", "\x80"), ports), taken);
+  EXPECT_EQ(take_node_ports(taken, ports), taken);
+  for (const char* range : {"10.96.0.0/12", "", "-1-5", "0-9999999999"})
+    EXPECT_EQ(take_node_ports(allocation(range, ""), ports), std::nullopt) << range;
 }
 
 }  // namespace

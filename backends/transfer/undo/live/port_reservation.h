@@ -1,0 +1,15 @@
+// Tells kube-apiserver which node ports the Services of a plan use. It would otherwise learn that
+// only at its next repair, and could give them to other Services for up to three minutes. A port
+// whose Service is never written is freed by those repairs. Blocks; one thread.
+#pragma once
+
+#include "backends/transfer/undo/live/server.h"
+#include "backends/transfer/undo/plan/plan.h"
+
+namespace keelson::undo {
+
+// Does nothing if the plan writes no node port. FailedPrecondition if the bitmap cannot be read.
+absl::Status reserve_node_ports(const States& states, const Plan& plan, const ValueReader& values,
+                                Server& server);
+
+}  // namespace keelson::undo
