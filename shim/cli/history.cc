@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "api/base/shell.h"
 #include "api/base/text.h"
 #include "api/base/utf8.h"
-#include "backends/transfer/backup/server/missing_writes_monitor.h"
 #include "backends/transfer/undo/history/history.h"
 #include "backends/transfer/undo/history/row_json.h"
 #include "shim/cli/hidden_values.h"
@@ -63,6 +63,7 @@ class HistoryPrinter {
     absl::StrAppendFormat(&out, "%10d  %s  ", row.revision, std::string(name_of(row.kind)));
     const std::string indent(out.size() + 2, ' ');
     out += undo::describe_key(row.key, context_.root);
+    if (row.is_back) out += " (brought back)";
     if (row.continued) out += " (continued)";
     if (!row.manager.empty()) out += ", by " + base::printable(row.manager);
     if (row.cascade_size > 0) out += ", and with it:";
@@ -99,6 +100,18 @@ void print_reach(const undo::HistoryReport& report, const undo::Past& past, Past
                 (source == PastSource::kServer ? " For earlier changes, pass --backup-url." : ""));
 }
 
+// Only a definition has the short names of its resource, and the past need not have that.
+void explain_unknown_types(const undo::Selection& selection) {
+  std::vector<std::string> types = selection.types;
+  for (const undo::ObjectName& object : selection.objects) types.push_back(object.type);
+  for (const std::string& type : types) {
+    if (kubernetes::is_built_in_type(type)) continue;
+    print_message("note: " + base::printable(type) +
+                  " is no built-in resource. A custom one needs its plural name or its kind here, "
+                  "not a short name");
+  }
+}
+
 }  // namespace
 
 absl::Status run_history(const FlagValues& flags) {
@@ -114,8 +127,7 @@ absl::Status run_history(const FlagValues& flags) {
     KEELSON_RETURN_IF_ERROR(access.backups().finish(hidden.find(flags, source, access, options)));
   undo::CommandContext context{options.selection.root, connection_flags(flags)};
   for (const std::string name : {"snapshot", "timeline"}) {
-    if (flags.is_set(name))
-      context.flags += " --" + name + "=" + backup::shell_word(flags.text(name));
+    if (flags.is_set(name)) context.flags += base::shell_flag(name, flags.text(name));
   }
   HistoryPrinter printer(wants_json(flags), std::move(context), hidden);
   const absl::StatusOr<undo::HistoryReport> report =
@@ -127,6 +139,7 @@ absl::Status run_history(const FlagValues& flags) {
   printer.finish(*report);
   flush_results();
   print_reach(*report, access.past(), source, printer.rows());
+  if (printer.rows() == 0) explain_unknown_types(options.selection);
   return absl::OkStatus();
 }
 

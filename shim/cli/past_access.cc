@@ -1,7 +1,7 @@
 #include "shim/cli/past_access.h"
 
+#include "api/base/shell.h"
 #include "api/kubernetes/keys.h"
-#include "backends/transfer/backup/server/missing_writes_monitor.h"
 #include "backends/transfer/undo/past/backup_past.h"
 #include "backends/transfer/undo/past/server_past.h"
 #include "backends/transfer/undo/past/snapshot_past.h"
@@ -31,10 +31,10 @@ std::string connection_flags(const FlagValues& flags) {
   for (const std::string name :
        {"backup-url", "encryption-config", "encryption-prefix", "encryption-provider-config",
         "etcd-prefix", "endpoints", "endpoint", "cacert", "cert", "key", "controllers-stopped"}) {
-    if (flags.is_set(name)) out += " --" + name + "=" + backup::shell_word(flags.text(name));
+    if (flags.is_set(name)) out += base::shell_flag(name, flags.text(name));
   }
   const std::string user = flags.text("user");
-  if (!user.empty()) out += " --user=" + backup::shell_word(user.substr(0, user.find(':')));
+  if (!user.empty()) out += base::shell_flag("user", user.substr(0, user.find(':')));
   return out;
 }
 

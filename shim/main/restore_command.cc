@@ -4,23 +4,21 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
-#include "backends/transfer/backup/server/missing_writes_monitor.h"
+#include "api/base/shell.h"
 #include "shim/main/store_location.h"
 
 namespace keelson::main {
 
 namespace {
 
-std::string command_flag(const std::string& name, const std::string& value) {
-  return " --" + name + "=" + backup::shell_word(value);
-}
+using base::shell_flag;
 
 std::string encryption_flags(const config::Values& flags) {
   std::string out;
   if (const std::string& keys = flags.text("encryption-config"); !keys.empty())
-    out += command_flag("encryption-config", absolute_path(keys));
+    out += shell_flag("encryption-config", absolute_path(keys));
   if (flags.is_set("encryption-prefix"))
-    out += command_flag("encryption-prefix", flags.text("encryption-prefix"));
+    out += shell_flag("encryption-prefix", flags.text("encryption-prefix"));
   return out;
 }
 
@@ -44,22 +42,21 @@ std::string restore_command(const Startup& startup, std::span<const model::Membe
   const config::Values& flags = startup.flags();
   // The random part of the timeline's name is the same for all members, and new for each accident.
   const std::string suffix = timeline.substr(timeline.rfind('-') + 1);
-  std::string out = "keelson restore" + command_flag("backup-url", flags.text("backup-url")) +
-                    command_flag("timeline", timeline);
+  std::string out = "keelson restore" + shell_flag("backup-url", flags.text("backup-url")) +
+                    shell_flag("timeline", timeline);
   if (startup.backend().remote) {
     // The URL may contain a password.
-    out +=
-        R"( --to="${ETCD_BACKEND_URL:?}")" + command_flag("backend-schema", "restored_" + suffix);
+    out += R"( --to="${ETCD_BACKEND_URL:?}")" + shell_flag("backend-schema", "restored_" + suffix);
   } else if (config.backend == base::Backend::kSqlite) {
     std::filesystem::path file = absolute_path(config.sql.url);
     file.replace_filename("restored-" + suffix + ".sqlite");
-    out += command_flag("to", "sqlite:" + file.string());
+    out += shell_flag("to", "sqlite:" + file.string());
   } else {
     const std::filesystem::path folder = absolute_path(config.data_dir);
-    out += command_flag("to", "native:" + (folder / ("restored-" + suffix)).string()) +
-           command_flag("name", config.name) +
-           command_flag("initial-cluster", restored_members(members, self, config.name)) +
-           command_flag("initial-cluster-token", "restore-" + suffix);
+    out += shell_flag("to", "native:" + (folder / ("restored-" + suffix)).string()) +
+           shell_flag("name", config.name) +
+           shell_flag("initial-cluster", restored_members(members, self, config.name)) +
+           shell_flag("initial-cluster-token", "restore-" + suffix);
   }
   return out + encryption_flags(flags);
 }
@@ -68,11 +65,11 @@ std::string undo_flags(const Startup& startup) {
   const config::Values& flags = startup.flags();
   std::string out;
   if (const std::string& url = flags.text("backup-url"); !url.empty())
-    out = command_flag("backup-url", url) + encryption_flags(flags);
+    out = shell_flag("backup-url", url) + encryption_flags(flags);
   if (out.empty() && flags.is_set("encryption-prefix"))
-    out = command_flag("etcd-prefix", flags.text("encryption-prefix"));
+    out = shell_flag("etcd-prefix", flags.text("encryption-prefix"));
   const std::vector<std::string> urls = config::texts_of(startup.config.advertise_client);
-  return urls.empty() ? out : out + command_flag("endpoints", absl::StrJoin(urls, ","));
+  return urls.empty() ? out : out + shell_flag("endpoints", absl::StrJoin(urls, ","));
 }
 
 }  // namespace keelson::main

@@ -45,7 +45,7 @@ interface KeyEntry { key: string; keys?: number; current?: Version; deleted_revi
 interface KeyPage { prefix: string; keys?: number; next: string; entries: KeyEntry[] }
 interface HistoryRow {
   time: string | null; revision: number; change: 'created' | 'changed' | 'deleted'; key: string; object: string;
-  manager?: string; continued?: boolean; cascade_size?: number; cascade?: string[]; undo?: string;
+  manager?: string; continued?: boolean; brought_back?: boolean; cascade_size?: number; cascade?: string[]; undo?: string;
 }
 interface Watch {
   stream: number; client: string; key: string; end: string; prefix: boolean;

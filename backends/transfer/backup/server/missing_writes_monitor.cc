@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_replace.h"
 #include "api/base/check.h"
+#include "api/base/shell.h"
 #include "api/base/status.h"
 #include "backends/transfer/backup/format/catalog.h"
 
@@ -187,17 +186,8 @@ void MissingWritesMonitor::log_changes(const std::vector<MissingWrites>& warning
 }
 
 std::string dismiss_command(const std::string& url, const std::string& timeline) {
-  return "keelson backup dismiss --backup-url=" + shell_word(url) +
-         " --timeline=" + shell_word(timeline);
-}
-
-std::string shell_word(const std::string& text) {
-  const auto is_plain = [](char each) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(each)) ||
-           std::string_view("%+,-./:=@_").find(each) != std::string_view::npos;
-  };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return text;
-  return "'" + absl::StrReplaceAll(text, {{"'", R"('"'"')"}}) + "'";
+  return "keelson backup dismiss" + base::shell_flag("backup-url", url) +
+         base::shell_flag("timeline", timeline);
 }
 
 }  // namespace keelson::backup

@@ -47,7 +47,5 @@ class MissingWritesMonitor {
 
 // The command that ends the warning about `timeline`. `url` is --backup-url.
 std::string dismiss_command(const std::string& url, const std::string& timeline);
-// `text` as one word of a POSIX shell.
-std::string shell_word(const std::string& text);
 
 }  // namespace keelson::backup

@@ -55,6 +55,7 @@ ChangeLog::Version ChangeLog::read_version(std::string_view key,
   kubernetes::Object object = kubernetes::read_object(document);
   out.uid = std::move(object.uid);
   out.content = object.content;
+  out.created = document.root()["metadata"]["creationTimestamp"].time();
   out.terminating = object.terminating;
   for (kubernetes::OwnerReference& owner : object.owners)
     out.owners.push_back(std::move(owner.uid));
@@ -89,6 +90,10 @@ void ChangeLog::add_write(const Change& change) {
   Version version = read_version(change.key, change.value);
   const auto [known, is_first_seen] = versions_.try_emplace(std::string(change.key));
   Version previous = std::move(known->second);
+  const bool is_older_than_its_key =
+      version.created && change.time && *version.created < *change.time - backup::kMaxClockSkew;
+  const bool is_back =
+      change.version == 1 && (is_older_than_its_key || deleted_owners_.contains(version.uid));
   if (version.terminating) {
     version.deletion = previous.deletion ? previous.deletion : begin_deletion(change, version);
   } else if (change.version == 1 || previous.terminating) {
@@ -96,10 +101,11 @@ void ChangeLog::add_write(const Change& change) {
   }
 
   const FieldManager* author = find_author(version.managers, previous.managers, change.time);
-  const bool changes_only_status =
-      change.version > 1 &&
-      (is_first_seen ? author != nullptr && author->writes_status
-                     : !version.uid.empty() && version.content == previous.content);
+  // Without the previous version, only its field manager tells what a write has changed.
+  const bool keeps_content = is_first_seen
+                                 ? author != nullptr && author->writes_status
+                                 : !version.uid.empty() && version.content == previous.content;
+  const bool changes_only_status = change.version > 1 && keeps_content;
   const bool has_row = options_.every_change || (!version.terminating && !changes_only_status);
   if (has_row && is_shown(change)) {
     Row row{.revision = change.revision,
@@ -108,7 +114,8 @@ void ChangeLog::add_write(const Change& change) {
             .key = std::string(change.key),
             .manager = author == nullptr || version.terminating ? "" : author->name,
             .revision_before =
-                version.deletion ? version.deletion->revision_before : change.revision - 1};
+                version.deletion ? version.deletion->revision_before : change.revision - 1,
+            .is_back = is_back};
     if (version.terminating && !previous.terminating) row.kind = ChangeKind::kDeleted;
     if (previous.value && version.value)
       std::tie(row.old_value, row.new_value) = std::pair(std::move(previous.value), version.value);
@@ -163,7 +170,10 @@ std::shared_ptr<ChangeLog::Cascade> ChangeLog::begin_deletion(const Change& chan
   const bool start_is_shown = is_shown({change.revision, change.time, cascade->key});
   if (!start_is_shown && !is_shown(change)) return cascade;
   Row& row = row_of(cascade, change);
-  if (is_start) return cascade;
+  if (is_start) {
+    row.is_owned = !version.owners.empty();
+    return cascade;
+  }
   ++row.cascade_size;
   if (row.cascade.size() < Row::kMaxListedKeys) row.cascade.emplace_back(change.key);
   return cascade;

@@ -69,6 +69,7 @@ class ChangeLog {
     uint64_t content = 0;             // see kubernetes::Object
     std::vector<std::string> owners;  // the UIDs whose deletion deletes it
     std::vector<kubernetes::FieldManager> managers;
+    std::optional<absl::Time> created;  // its creationTimestamp
     bool terminating = false;
     std::shared_ptr<Cascade> deletion;  // set if it is terminating
     std::optional<std::string> value;

@@ -1,8 +1,8 @@
 #include "backends/transfer/undo/history/row.h"
 
+#include "api/base/shell.h"
 #include "api/base/utf8.h"
 #include "api/kubernetes/objects/object_key.h"
-#include "backends/transfer/backup/server/missing_writes_monitor.h"
 #include "backends/transfer/undo/plan/take_back.h"
 
 namespace keelson::undo {
@@ -21,14 +21,15 @@ std::string undo_command(const Row& row, const CommandContext& context) {
   const std::optional<kubernetes::ObjectKey> object = kubernetes::parse_object_key(row.key, root);
   if (!object) {
     if (row.kind == ChangeKind::kCreated) return "";
-    return "keelson restore --only-key=" + backup::shell_word(row.key) + to_revision;
+    return "keelson restore" + base::shell_flag("only-key", row.key) + to_revision;
   }
   if (object->directory == kubernetes::kLeases) return "";
+  // Deleting it would also delete the dependents that had outlived it.
+  if (row.is_back) return "";
   // That honours finalizers, and lets kubelets stop their pods.
   if (row.kind == ChangeKind::kCreated) return "kubectl delete " + object_arguments(*object);
   std::string out = "keelson undo " + object_arguments(*object) + to_revision;
-  if (object->root != root)
-    out += " --etcd-prefix=" + backup::shell_word(std::string(object->root));
+  if (object->root != root) out += base::shell_flag("etcd-prefix", object->root);
   return out;
 }
 

@@ -27,6 +27,9 @@ struct Row {
   // a part of. 0 if that start is before all that was read.
   Revision revision_before = 0;
 
+  bool is_back = false;   // of a creation: an undo or a restore has brought the object back
+  bool is_owned = false;  // of a deletion: the object had an owner
+
   // Of a cascade under its start: how many objects were deleted with it, and the first of them.
   size_t cascade_size = 0;
   std::vector<std::string> cascade = {};

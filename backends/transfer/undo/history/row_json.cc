@@ -25,6 +25,7 @@ nlohmann::ordered_json row_json(const Row& row, const CommandContext& context) {
     out["name"] = base::printable(object->name);
   }
   if (!row.manager.empty()) out["manager"] = base::printable(row.manager);
+  if (row.is_back) out["brought_back"] = true;
   if (row.continued) out["continued"] = true;
   if (row.cascade_size > 0) out["cascade_size"] = row.cascade_size;
   for (const std::string& key : row.cascade) out["cascade"].push_back(describe_key(key, root));

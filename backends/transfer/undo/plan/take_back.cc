@@ -4,21 +4,21 @@
 #include <map>
 #include <set>
 
-#include "backends/transfer/backup/server/missing_writes_monitor.h"
+#include "api/base/shell.h"
 #include "backends/transfer/undo/plan/ownership.h"
 
 namespace keelson::undo {
 namespace {
 
 std::string namespace_flag(std::string_view name_space) {
-  return name_space.empty() ? "" : " -n " + backup::shell_word(std::string(name_space));
+  return name_space.empty() ? "" : " -n " + base::shell_word(name_space);
 }
 
 // One command for each namespace.
 class CommandsByNamespace {
  public:
   void add(const kubernetes::ObjectKey& object) {
-    objects_[std::string(object.name_space)].insert(backup::shell_word(object.type_and_name()));
+    objects_[std::string(object.name_space)].insert(base::shell_word(object.type_and_name()));
   }
 
   void append(const std::string& program, const std::string& flags,
@@ -37,7 +37,7 @@ class CommandsByNamespace {
 }  // namespace
 
 std::string object_arguments(const kubernetes::ObjectKey& object) {
-  return backup::shell_word(object.type_and_name()) + namespace_flag(object.name_space);
+  return base::shell_word(object.type_and_name()) + namespace_flag(object.name_space);
 }
 
 std::vector<std::string> take_back_commands(const States& states, const UndoRequest& request,
@@ -57,16 +57,19 @@ std::vector<std::string> take_back_commands(const States& states, const UndoRequ
     const std::string namespace_key = object.namespace_key();
     const auto goes = [&](std::string_view key) { return deleted_by_kubectl.contains(key); };
     const bool is_named = request.named.contains(step.key);
-    if (step.action == Action::kReplace || step.action == Action::kRemove) {
-      undos.add(is_named || namespace_key.empty() || !request.named.contains(namespace_key)
-                    ? object
-                    : *states.parse(namespace_key));
-    } else if (goes(namespace_key) || goes(object.definition_key()) ||
-               (!orphans && std::ranges::any_of(ownership.owners_of(step.key), goes))) {
+    const bool came_with_namespace = !is_named && request.named.contains(namespace_key);
+    const bool overwrites = step.action == Action::kReplace || step.action == Action::kRemove;
+    const bool goes_with_container = goes(namespace_key) || goes(object.definition_key());
+    const bool goes_with_owner =
+        !orphans && std::ranges::any_of(ownership.owners_of(step.key), goes);
+    const bool is_retained_volume = !is_named && object.directory == kubernetes::kVolumes;
+    if (!overwrites && (goes_with_container || goes_with_owner)) {
       deleted_by_kubectl.insert(step.key);
-    } else if (!is_named && request.named.contains(namespace_key)) {
+    } else if (came_with_namespace) {
       undos.add(*states.parse(namespace_key));
-    } else if (is_named || object.directory != kubernetes::kVolumes) {
+    } else if (overwrites) {
+      undos.add(object);
+    } else if (!is_retained_volume) {
       deleted_by_kubectl.insert(step.key);
       deletions.add(object);
     }

@@ -28,8 +28,8 @@ function filterForm(here) {
 }
 
 /** @param {HistoryRow} row */
-function objectCell({object, continued, cascade = [], cascade_size: size = 0}) {
-  const name = [code(object), continued && ' (continued)'];
+function objectCell({object, continued, brought_back: isBack, cascade = [], cascade_size: size = 0}) {
+  const name = [code(object), continued && ' (continued)', isBack && ' (brought back)'];
   if (size === 0) return name;
   return [name, h('details', {}, h('summary', {}, `and ${format.plural(size, 'object')} with it`),
     h('ul', {}, cascade.map((each) => h('li', {}, code(each))),

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "api/base/shell.h"
 #include "backends/transfer/backup/server/missing_writes_monitor.h"
 
 namespace keelson::backup {
@@ -153,9 +154,9 @@ TEST_F(MissingWritesDecision, IsNotEndedByALateHead) {
 }
 
 TEST(ShellWord, QuotesOnlyWhatAShellWouldChange) {
-  EXPECT_EQ(shell_word("/mnt/backups"), "/mnt/backups");
-  EXPECT_EQ(shell_word("s3://b/p?region=a&x=it's"), R"('s3://b/p?region=a&x=it'"'"'s')");
-  EXPECT_EQ(shell_word(""), "''");
+  EXPECT_EQ(base::shell_word("/mnt/backups"), "/mnt/backups");
+  EXPECT_EQ(base::shell_word("s3://b/p?region=a&x=it's"), R"('s3://b/p?region=a&x=it'"'"'s')");
+  EXPECT_EQ(base::shell_word(""), "''");
 }
 
 }  // namespace

@@ -65,6 +65,7 @@ class HistoryTest : public ::testing::Test {
       std::string& text = out.emplace_back(absl::StrCat(
           row.revision, " ", std::string(name_of(row.kind)), " ", describe_key(row.key, kRoot)));
       if (!row.manager.empty()) text += " by " + row.manager;
+      if (row.is_back) text += " again";
       if (row.continued) text += " continued";
       if (row.cascade_size > 0) absl::StrAppend(&text, " +", row.cascade_size);
     });
@@ -159,6 +160,21 @@ TEST_F(HistoryTest, AnOwnerThatIsBackEndsItsCascade) {
   record_.take_full_backup();
   EXPECT_EQ(rows().back(), "11 deleted replicaset/web-1 in shop");
   EXPECT_EQ(moment({"rs", "web-1", "shop"}).value_or(0), 10);
+}
+
+TEST_F(HistoryTest, TellsAnObjectThatIsBackFromANewOne) {
+  fill();
+  for (const Stored& each : {web_, secret_}) record_.remove(each);
+  record_.put(web_);
+  record_.put(secret_.uid("2").with("/metadata/creationTimestamp", "1970-01-01T00:00:09Z"));
+  record_.put(name_space("old").with("/metadata/creationTimestamp", "1969-12-31T00:00:00Z"));
+  EXPECT_THAT(
+      rows({.selection = {}, .since = record_.time_of(9)}),
+      ::testing::ElementsAre("9 created deployment/web in shop again",
+                             "10 created secret/db in shop", "11 created namespace/old again"));
+  const Row row{
+      .kind = ChangeKind::kCreated, .key = web_.key(), .revision_before = 8, .is_back = true};
+  EXPECT_EQ(undo_command(row, {kRoot, ""}), "");
 }
 
 TEST_F(HistoryTest, ACascadeGoesOnAfterItsRowWasPassedOn) {
