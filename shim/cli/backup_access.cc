@@ -21,7 +21,7 @@ absl::Status BackupAccess::open_without_backup() {
   return absl::OkStatus();
 }
 
-absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys) {
+absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys, bool keeps_snapshot) {
   url_ = backup_url(flags);
   if (url_.empty()) return usage_error("--backup-url is required");
   if (const absl::Status status = objects::check_url(url_); !status.ok())
@@ -29,6 +29,7 @@ absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys) {
   KEELSON_RETURN_IF_ERROR(open_without_backup());
   KEELSON_ASSIGN_OR_RETURN(objects_, objects::open_store(url_, runtime_.base(), find_variable));
   backup::ReaderOptions options;
+  options.keeps_snapshot = keeps_snapshot;
   if (with_keys) options.encryption = encryption_options(flags);
   if (std::string directory = process_environment("TMPDIR"); !directory.empty())
     options.temp_dir = std::move(directory);

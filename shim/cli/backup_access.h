@@ -20,8 +20,8 @@ crypt::KeyManagerOptions encryption_options(const FlagValues& flags);
 class BackupAccess {
  public:
   // Reads --backup-url and, if `with_keys`, --encryption-config and --encryption-prefix. Does not
-  // contact the destination.
-  absl::Status open(const FlagValues& flags, bool with_keys);
+  // contact the destination. `keeps_snapshot` is that of backup::ReaderOptions.
+  absl::Status open(const FlagValues& flags, bool with_keys, bool keeps_snapshot = false);
   // For a command that reads something else this time. There is then no reader().
   absl::Status open_without_backup();
 

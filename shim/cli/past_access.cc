@@ -54,8 +54,9 @@ absl::Status PastAccess::open(const FlagValues& flags, const Options& options) {
   if (options.server) {
     KEELSON_ASSIGN_OR_RETURN(target_, endpoint_target(flags, *options.server));
   }
-  KEELSON_RETURN_IF_ERROR(options.source == PastSource::kBackup ? backups_.open(flags, true)
-                                                                : backups_.open_without_backup());
+  KEELSON_RETURN_IF_ERROR(options.source == PastSource::kBackup
+                              ? backups_.open(flags, true, options.reads_again)
+                              : backups_.open_without_backup());
   const migrate::Parts parts = backups_.runtime().parts();
   KEELSON_RETURN_IF_ERROR(configure_access(limits_, {}));
   if (options.server) server_.emplace(client::dial_to(target_), parts.clock);

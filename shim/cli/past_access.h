@@ -39,6 +39,7 @@ class PastAccess {
     std::optional<EndpointUse> server = std::nullopt;  // needed for PastSource::kServer
     backup::Target timeline_of = {};                   // see undo::BackupPastOptions
     std::string server_prefix = {};                    // see undo::make_server_past()
+    bool reads_again = false;                          // keeps the copy of a full backup for that
   };
   // May prompt for a password. Contacts neither the server nor the backup's destination.
   absl::Status open(const FlagValues& flags, const Options& options);

@@ -74,7 +74,8 @@ class UndoRun {
   void show_plan() {
     const backup::RestoreReport& point = job_.point();
     std::string heading = absl::StrCat("Going back to revision ", point.revision);
-    if (!point.timeline.empty()) heading += " at " + backup::time_text(point.time);
+    heading += point.timeline.empty() ? " of " + access_.past().name()
+                                      : " at " + backup::time_text(point.time);
     if (job_.request().mistake == undo::Mistake::kDeletion)
       heading += ", before the deletion began";
     const undo::Plan& plan = job_.plan();
@@ -184,8 +185,11 @@ absl::Status run_undo(const FlagValues& flags) {
   KEELSON_ASSIGN_OR_RETURN(const PastSource source, choose_past_source(flags));
   options.waits_for_archive = source == PastSource::kBackup;
   PastAccess access;
-  KEELSON_RETURN_IF_ERROR(
-      access.open(flags, {source, EndpointUse::kOverwrite, options.target, options.root}));
+  KEELSON_RETURN_IF_ERROR(access.open(flags, {.source = source,
+                                              .server = EndpointUse::kOverwrite,
+                                              .timeline_of = options.target,
+                                              .server_prefix = options.root,
+                                              .reads_again = true}));
   const absl::Status status = UndoRun(flags, access, std::move(options)).run();
   const bool is_beyond_reach = absl::IsNotFound(status) || absl::IsOutOfRange(status);
   if (source != PastSource::kServer || !is_beyond_reach) return status;

@@ -18,9 +18,11 @@ BackupReader::BackupReader(objects::ObjectStore& objects, const migrate::Parts& 
       unwrap_(options_.unwrap ? options_.unwrap
                               : unwrap_with_configuration(options_.encryption, parts)) {}
 
-absl::StatusOr<std::unique_ptr<native::CheckpointFile>> BackupReader::fetch_full(
+absl::StatusOr<std::shared_ptr<native::CheckpointFile>> BackupReader::fetch_full(
     const std::string& timeline, const FullName& name, const Manifest& manifest) {
   const std::string path = name.snapshot_path(timeline);
+  if (kept_snapshot_ != nullptr && kept_path_ == path) return kept_snapshot_;
+  kept_snapshot_.reset();
   const auto temp_error = [](const base::IoError& error) {
     if (error.ok()) return absl::OkStatus();
     return absl::FailedPreconditionError("cannot keep a temporary copy of the snapshot: " +
@@ -41,7 +43,10 @@ absl::StatusOr<std::unique_ptr<native::CheckpointFile>> BackupReader::fetch_full
       }));
   auto snapshot = native::CheckpointFile::open(std::move(file));
   if (!snapshot.ok()) return base::with_context(path, snapshot.status());
-  return snapshot;
+  if (!options_.keeps_snapshot) return *std::move(snapshot);
+  kept_path_ = path;
+  kept_snapshot_ = *std::move(snapshot);
+  return kept_snapshot_;
 }
 
 absl::Status BackupReader::for_each_segment(const std::string& timeline,

@@ -25,6 +25,7 @@ struct ReaderOptions {
   ProgressFn progress = [](const std::string&, uint64_t, uint64_t) {};
   size_t parallel_downloads = 8;  // most segments are small, so the time goes into round trips
   Unwrap unwrap = nullptr;        // replaces `encryption`
+  bool keeps_snapshot = false;    // until another is fetched, for a caller that reads it again
 };
 
 // Errors are those of documents.h, and name the file.
@@ -37,7 +38,7 @@ class BackupReader {
   bool has_keys() const { return !options_.encryption.file.empty(); }
 
   // The snapshot, in a temporary file that has no name.
-  absl::StatusOr<std::unique_ptr<native::CheckpointFile>> fetch_full(const std::string& timeline,
+  absl::StatusOr<std::shared_ptr<native::CheckpointFile>> fetch_full(const std::string& timeline,
                                                                      const FullName& name,
                                                                      const Manifest& manifest);
   // Calls `visit` with each segment or its error, in order, until it fails. Downloads several at
@@ -58,6 +59,8 @@ class BackupReader {
   const migrate::Parts parts_;
   const ReaderOptions options_;
   const Unwrap unwrap_;
+  std::string kept_path_;
+  std::shared_ptr<native::CheckpointFile> kept_snapshot_;  // see ReaderOptions::keeps_snapshot
 };
 
 }  // namespace keelson::backup

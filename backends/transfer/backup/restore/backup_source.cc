@@ -86,26 +86,25 @@ absl::Status BackupSource::replay(const RestorePoint& point, const FullName& ful
   const Timeline& timeline = *point.timeline;
   report_.full_path = full.snapshot_path(timeline.name);
   KEELSON_ASSIGN_OR_RETURN(const auto keyring, keyring_of(snapshot, report_.full_path));
-  auto newest_keys = std::make_shared<const crypt::Keys>();
-  KEELSON_ASSIGN_OR_RETURN(const auto full_rows,
-                           decrypt(snapshot, keyring, report_.full_path, newest_keys));
+  KEELSON_ASSIGN_OR_RETURN(const Plaintext full_backup,
+                           decrypt(snapshot, keyring, report_.full_path));
+  std::shared_ptr<const crypt::Keys> newest_keys = full_backup.keys;
   Revision newest_keys_at = 0;
   absl::Time applied = full.time;
   const auto read = [&](const std::vector<SegmentName>& names, RestoredRows::SegmentVisitor visit) {
     return read_segments(point, full, names, [&](const SegmentName& name, Segment& segment) {
       const std::string& path = segment.header().path;
       KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring own_keyring, keyring_of(segment));
-      auto keys = std::make_shared<const crypt::Keys>();
-      KEELSON_ASSIGN_OR_RETURN(const auto decrypted, decrypt(segment, own_keyring, path, keys));
-      if (keys->encrypts() && name.last > newest_keys_at)
-        std::tie(newest_keys, newest_keys_at) = std::pair(keys, name.last);
+      KEELSON_ASSIGN_OR_RETURN(const Plaintext changes, decrypt(segment, own_keyring, path));
+      if (changes.keys->encrypts() && name.last > newest_keys_at)
+        std::tie(newest_keys, newest_keys_at) = std::pair(changes.keys, name.last);
       for (const Stamp& stamp : segment.header().stamps) {
         if (stamp.revision <= point.revision) applied = std::max(applied, stamp.time);
       }
-      return base::with_context(path, visit(*decrypted));
+      return base::with_context(path, visit(*changes.rows));
     });
   };
-  RestoredRows rows(*full_rows,
+  RestoredRows rows(*full_backup.rows,
                     {timeline.name, full.revision, point.revision, point.revision + report_.bump,
                      options_.mark_compacted},
                     read);
@@ -132,15 +131,16 @@ absl::Status BackupSource::replay(const RestorePoint& point, const FullName& ful
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<backends::CheckpointReader>> BackupSource::decrypt(
-    backends::CheckpointReader& file, const crypt::Keyring& keyring, const std::string& path,
-    std::shared_ptr<const crypt::Keys>& keys) {
+absl::StatusOr<BackupSource::Plaintext> BackupSource::decrypt(backends::CheckpointReader& file,
+                                                              const crypt::Keyring& keyring,
+                                                              const std::string& path) {
   if (options_.only) {
-    return std::make_unique<SelectedRows>(file, RowDecrypter(reader_.unwrap(), keyring, path),
-                                          options_.only);
+    return Plaintext{std::make_unique<SelectedRows>(
+                         file, RowDecrypter(reader_.unwrap(), keyring, path), options_.only),
+                     std::make_shared<const crypt::Keys>()};
   }
-  KEELSON_ASSIGN_OR_RETURN(keys, reader_.unwrap()(keyring, path));
-  return std::make_unique<crypt::DecryptingReader>(file, keys);
+  KEELSON_ASSIGN_OR_RETURN(const auto keys, reader_.unwrap()(keyring, path));
+  return Plaintext{std::make_unique<crypt::DecryptingReader>(file, keys), keys};
 }
 
 absl::Status BackupSource::read_segments(const RestorePoint& point, const FullName& full,

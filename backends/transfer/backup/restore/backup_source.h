@@ -50,15 +50,17 @@ class BackupSource final : public migrate::Source {
 
  private:
   using SegmentVisitor = absl::FunctionRef<absl::Status(const SegmentName&, Segment&)>;
+  struct Plaintext {
+    std::unique_ptr<backends::CheckpointReader> rows;
+    std::shared_ptr<const crypt::Keys> keys;  // of the file; empty if only some rows are read
+  };
 
   absl::Status load_point(migrate::State& state);
   absl::StatusOr<int64_t> choose_bump(const RestorePoint& point);
   absl::Status replay(const RestorePoint& point, const FullName& full, const Manifest& manifest,
                       native::CheckpointFile& snapshot, migrate::State& state);
-  // A reader of the file's plaintext. Sets `keys` to the file's, unless only some rows are read.
-  absl::StatusOr<std::unique_ptr<backends::CheckpointReader>> decrypt(
-      backends::CheckpointReader& file, const crypt::Keyring& keyring, const std::string& path,
-      std::shared_ptr<const crypt::Keys>& keys);
+  absl::StatusOr<Plaintext> decrypt(backends::CheckpointReader& file, const crypt::Keyring& keyring,
+                                    const std::string& path);
   absl::Status read_segments(const RestorePoint& point, const FullName& full,
                              const std::vector<SegmentName>& names, SegmentVisitor visit);
 
