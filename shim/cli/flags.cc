@@ -41,9 +41,10 @@ absl::StatusOr<FlagValues> FlagValues::parse(std::span<const Flag> flags,
       return follows_secret ? "after --" + std::string(previous->name) : text;
     };
     if (!argument.starts_with("-")) {
-      const bool may_be_password = follows_secret && argument.find('/') == std::string::npos;
-      if (!takes_operands || may_be_password)
-        return usage_error("unexpected argument " + shown(base::mask_url(argument)));
+      if (!takes_operands || follows_secret) {
+        return usage_error("unexpected argument " + shown(base::mask_url(argument)) +
+                           (takes_operands ? "; name objects before it" : ""));
+      }
       out.operands_.push_back(argument);
       continue;
     }
@@ -78,6 +79,15 @@ const Flag* FlagValues::find(std::string_view name) const {
   if (name == "n") name = "namespace";
   const auto found = std::ranges::find(flags_, name, &Flag::name);
   return found == flags_.end() ? nullptr : &*found;
+}
+
+absl::Status reject_empty_values(const FlagValues& flags,
+                                 std::initializer_list<const char*> names) {
+  for (const std::string name : names) {
+    if (std::ranges::count(flags.all(name), "") > 0)
+      return usage_error("--" + name + " must not be empty");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status usage_error(const std::string& message) {

@@ -1,6 +1,7 @@
 // The flags of a subcommand: their description, parser and usage errors. No I/O, no shared state.
 #pragma once
 
+#include <initializer_list>
 #include <map>
 #include <span>
 #include <string>
@@ -65,6 +66,9 @@ class FlagValues {
 inline bool wants_json(const FlagValues& flags) {
   return flags.text("write-out") == "json";
 }
+
+// A usage error if one of these flags has an empty value, as from a shell variable that is not set.
+absl::Status reject_empty_values(const FlagValues& flags, std::initializer_list<const char*> names);
 
 // An invalid command line, which exits with 2. The code InvalidArgument alone does not imply that:
 // an invalid input file has it too, and exits with 1.

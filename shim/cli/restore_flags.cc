@@ -164,8 +164,7 @@ absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
         {"to", "data-dir", "initial-cluster", "bump-revision", "mark-compacted", "disable-auth"},
         "cannot be used with --" + name + ", which writes into the running server at --endpoint"));
     // An unset shell variable must not overwrite the whole store.
-    if (std::ranges::count(values.all(name), "") > 0)
-      return usage_error("--" + name + " must not be empty");
+    KEELSON_RETURN_IF_ERROR(reject_empty_values(values, {name.c_str()}));
     KEELSON_ASSIGN_OR_RETURN(out.keys, parse_key_options(values));
   }
   if (out.keys) return out;

@@ -86,11 +86,9 @@ absl::Status prepare_keys(undo::KeyRestore& restore, const migrate::State& state
       const std::string lower,
       undo::revision_warning(point.revision, states.past.begin()->first, server));
   if (!lower.empty()) warnings.push_back(lower);
-  const absl::Status fits = undo::check_quotas(state, restore.plan(), true, server);
-  if (absl::IsResourceExhausted(fits)) return fits;
-  // A user who may write these keys need not be root.
-  if (!fits.ok())
-    warnings.push_back("the prefix quotas were not checked: " + base::error_text(fits));
+  KEELSON_ASSIGN_OR_RETURN(const std::string unchecked,
+                           undo::check_quotas(state, restore.plan(), true, server));
+  if (!unchecked.empty()) warnings.push_back(unchecked);
   if (changes_objects(states, restore.plan())) {
     warnings.emplace_back(
         "Kubernetes' controllers keep running, and may double or delete these objects; `keelson "

@@ -93,11 +93,9 @@ constexpr Command kUndoCommands[] = {
          "With --to-time or --to-revision, also sets back what has changed since, and deletes what "
          "is new.\n"
          "Prints its plan and asks. It then pauses kube-controller-manager, writes, and checks "
-         "that "
-         "the objects survive; the exit code is 1 if not. If it is interrupted, repeat it.\n"
+         "that the objects survive; the exit code is 1 if not. If it is interrupted, repeat it.\n"
          "An object with another UID, a finalizer or a volume in use is replaced or deleted only "
-         "if "
-         "it is named. Without a backup or a snapshot, reads the running server's history.",
+         "if it is named. Without a backup or a snapshot, reads the running server's history.",
      .flags = kUndoFlags,
      .takes_operands = true,
      .handler = run_undo},

@@ -30,16 +30,6 @@ absl::StatusOr<std::vector<undo::ObjectName>> parse_object_names(
   return out;
 }
 
-// An unset shell variable must not select something else.
-absl::Status reject_empty_values(const FlagValues& flags,
-                                 std::initializer_list<const char*> names) {
-  for (const std::string name : names) {
-    if (std::ranges::count(flags.all(name), "") > 0)
-      return usage_error("--" + name + " must not be empty");
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<std::optional<absl::Time>> parse_moment(const FlagValues& flags,
                                                        const std::string& name, absl::Time now) {
   if (!flags.is_set(name)) return std::nullopt;

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "api/kubernetes/compression.h"
 #include "api/kubernetes/envelope.h"
@@ -25,8 +26,9 @@ bool is_secret_object(std::string_view value) {
   if (const std::optional<kubernetes::Envelope> envelope = kubernetes::parse_envelope(value))
     return is_secret_kind(envelope->kind);
   if (value.find("Secret") == std::string_view::npos) return false;
-  const auto object =
-      kubernetes::parse_cbor(value).value_or(nlohmann::json::parse(value, nullptr, false));
+  std::optional<nlohmann::json> cbor = kubernetes::parse_cbor(value);
+  const nlohmann::json object =
+      cbor ? *std::move(cbor) : nlohmann::json::parse(value, nullptr, false);
   const auto kind = object.find("kind");
   return kind != object.end() && kind->is_string() && is_secret_kind(kind->get<std::string>());
 }

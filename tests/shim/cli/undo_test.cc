@@ -42,7 +42,8 @@ TEST(UndoFlagsTest, NamesMistakes) {
       {"pod/a -n a -n b", "only once"},
       {"pod/a --output json", "requires --yes or --dry-run"},
       {"pod/a --to-time=today", "RFC 3339"},
-      {"pod/a --user root hunter2", "unexpected argument after --user"}};
+      {"pod/a --user root hunter2", "unexpected argument after --user"},
+      {"--user root hunter/2 pod/a", "unexpected argument after --user; name objects before it"}};
   for (const auto& [line, message] : cases)
     EXPECT_THAT(undo_targets(line), ::testing::HasSubstr(message)) << line;
 }

@@ -79,10 +79,8 @@ absl::StatusOr<int64_t> size_in_server(const std::string& key, Server& server) {
   return found.kvs().empty() ? 0 : std::ssize(key) + std::ssize(found.kvs(0).value());
 }
 
-}  // namespace
-
-absl::Status check_quotas(const migrate::State& past, const Plan& plan, bool removals_make_room,
-                          Server& server) {
+absl::Status forecast_quotas(const migrate::State& past, const Plan& plan, bool removals_make_room,
+                             Server& server) {
   std::vector<std::string> keys;
   for (const Step& step : plan.steps) {
     if (step.writes_value()) keys.push_back(step.key);
@@ -104,6 +102,16 @@ absl::Status check_quotas(const migrate::State& past, const Plan& plan, bool rem
     }));
   }
   return forecast.status();
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> check_quotas(const migrate::State& past, const Plan& plan,
+                                         bool removals_make_room, Server& server) {
+  const absl::Status fits = forecast_quotas(past, plan, removals_make_room, server);
+  if (absl::IsResourceExhausted(fits)) return fits;
+  // A user who may write these keys need not be root.
+  return fits.ok() ? "" : "the prefix quotas were not checked: " + base::error_text(fits);
 }
 
 absl::StatusOr<std::string> revision_warning(Revision point, const std::string& key,

@@ -9,11 +9,11 @@
 
 namespace keelson::undo {
 
-// ResourceExhausted if a prefix quota would stop the plan halfway, as the server is now.
-// PermissionDenied if the caller may not ask. With `removals_make_room`, the plan's removals count
-// before its writes.
-absl::Status check_quotas(const migrate::State& past, const Plan& plan, bool removals_make_room,
-                          Server& server);
+// ResourceExhausted if a prefix quota would stop the plan halfway, as the server is now. Returns a
+// warning if that cannot be checked, or else "". With `removals_make_room`, the plan's removals
+// count before its writes.
+absl::StatusOr<std::string> check_quotas(const migrate::State& past, const Plan& plan,
+                                         bool removals_make_room, Server& server);
 
 // A warning if the server's revision is below that of the restore point, or else "". `key` is one
 // that the caller may read.

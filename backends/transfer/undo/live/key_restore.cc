@@ -123,7 +123,8 @@ absl::StatusOr<KeyOutcome> KeyRestore::perform(const Step& step) {
   if (!options_.dry_run) {
     KEELSON_ASSIGN_OR_RETURN(const Write write, prepare_write(step, state_, live_));
     KEELSON_ASSIGN_OR_RETURN(const WriteOutcome outcome, perform_write(server_, write, values_));
-    if (outcome == WriteOutcome::kConflict) return KeyOutcome::kConflict;
+    if (outcome == WriteOutcome::kConflict)
+      return options_.skip_existing ? KeyOutcome::kSkipped : KeyOutcome::kConflict;
   }
   if (step.action == Action::kRemove) return KeyOutcome::kDeleted;
   return step.action == Action::kCreate ? KeyOutcome::kCreated : KeyOutcome::kReplaced;

@@ -187,11 +187,9 @@ absl::Status UndoJob::check_ready() {
   KEELSON_ASSIGN_OR_RETURN(const PauseEvidence evidence, pause_.gather_evidence());
   KEELSON_RETURN_IF_ERROR(options_.controllers_stopped ? judge_stopped(evidence)
                                                        : judge_pause(evidence));
-  const absl::Status fits = check_quotas(*state_, plan_, false, with_.server);
-  if (absl::IsResourceExhausted(fits)) return fits;
-  // A user who may write these keys need not be root.
-  if (!fits.ok())
-    with_.tell("warning: the prefix quotas were not checked: " + base::error_text(fits));
+  KEELSON_ASSIGN_OR_RETURN(const std::string unchecked,
+                           check_quotas(*state_, plan_, false, with_.server));
+  if (!unchecked.empty()) with_.tell("warning: " + unchecked);
   return absl::OkStatus();
 }
 
