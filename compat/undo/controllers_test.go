@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -144,6 +145,44 @@ func TestASuspendedUndoWritesNothingOnceTheControllersResume(t *testing.T) {
 		t.Fatalf("%s:\n%s", first.Ending(), output)
 	}
 	keelson(t, "", arguments...).expect(t, 0, "Done: create 1")
+}
+
+// kube-apiserver keeps the taken ports in a key of their own, which '*.*' encrypts.
+func TestARestoredNodePortIsTaken(t *testing.T) {
+	t.Parallel()
+	keys := filepath.Join(t.TempDir(), "api.yaml")
+	harness.Must(t, harness.WriteEncryptionConfig(keys, "resources: ['*.*']", "api"))
+	store, backups := startStore(t, harness.Native)
+	c, _ := startCluster(t, store, "--encryption-provider-config="+keys)
+	c.Flags = []string{backups, "--encryption-provider-config=" + keys, "--controllers-stopped"}
+	const service = `{metadata: {name: %s}, spec: {type: NodePort, ports: [{port: 80, nodePort: %d}]}}`
+	services := in("default", "services")
+	c.create(services, service, "stays", 30001)
+	c.create(services, service, "web", 30080)
+	c.remove(services + "/web")
+	c.undo("service/web").expect(t, 0, "Done: create 1")
+	for _, port := range []int{30001, 30080} {
+		_, err := c.Request(http.MethodPost, services, fmt.Sprintf(service, "other", port))
+		harness.Must(t, harness.Expect(err != nil && strings.Contains(err.Error(), "already allocated"), "port %d: %v", port, err))
+	}
+	c.create(services, service, "other", 30081)
+}
+
+func TestObjectsThatWentBeforeTheirNamespaceAreNamed(t *testing.T) {
+	t.Parallel()
+	c := startWithControllers(t, harness.Native)
+	c.createNamespace("shop")
+	c.create(in("shop", "secrets"), `{metadata: {name: db}}`)
+	c.createDeployment("shop", "")
+	c.awaitPods("shop", 2, "good")
+	c.remove(in("shop", "pods") + "/" + c.list(in("shop", "pods"))[0].Metadata.Name)
+	c.remove(in("shop", "secrets") + "/db")
+	c.remove(in("", "namespaces") + "/shop")
+	for _, c.Flags = range [][]string{c.Flags, nil} {
+		plan := c.undo("namespace/shop", "--dry-run").expect(t, 0, "shortly before: secret/db in shop. For that")
+		further := regexp.MustCompile(`--to-revision=\d+`).FindString(plan.stderr)
+		c.undo("namespace/shop", "--dry-run", further).expect(t, 0, "secret/db", "deployment/web")
+	}
 }
 
 func TestADeletionThatHangsIsEnded(t *testing.T) {
