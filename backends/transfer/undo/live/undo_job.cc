@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/base/waiter.h"
+#include "backends/transfer/undo/history/earlier_deletions.h"
 #include "backends/transfer/undo/history/history.h"
 #include "backends/transfer/undo/live/key_checks.h"
 #include "backends/transfer/undo/live/plan_writer.h"
@@ -29,8 +30,6 @@ constexpr base::Duration kSettleTime = std::chrono::seconds(1);
 // A kubelet delays the restart of a static pod by up to five minutes.
 constexpr base::Duration kResumeWait = std::chrono::minutes(6);
 constexpr base::Duration kResumeHintAfter = std::chrono::seconds(20);
-// How long before its namespace an object may be deleted as a part of the same mistake.
-constexpr absl::Duration kSameMistake = absl::Minutes(10);
 
 std::string seconds_text(base::Duration time) {
   return absl::StrCat(std::chrono::ceil<std::chrono::seconds>(time).count(), " s");
@@ -159,35 +158,21 @@ KeyFilter UndoJob::planned_keys() const {
   return [this](std::string_view key) { return undo_reads(request_, options_.root, key); };
 }
 
-// `helm uninstall` or `kubectl delete all` often precede the deletion of a namespace. Whether they
-// were a mistake too, only the operator knows.
-absl::Status UndoJob::note_earlier_deletions() {
-  HistoryOptions history{.selection = {options_.root}};
+void UndoJob::note_earlier_deletions() {
+  std::vector<std::string> namespaces;
   for (const ObjectName& name : options_.names) {
-    if (name.is_namespace()) history.selection.namespaces.push_back(name.name);
+    if (name.is_namespace()) namespaces.push_back(name.name);
   }
-  if (history.selection.namespaces.empty()) return absl::OkStatus();
-  if (!point_.timeline.empty()) {
-    history.since = point_.time - kSameMistake;
-    history.until = point_.time;
+  Moment moment{point_.revision};
+  if (!point_.timeline.empty()) moment.time = point_.time;
+  const absl::StatusOr<std::string> note =
+      describe_earlier_deletions(with_.past, states(), namespaces, moment, with_.values);
+  if (!note.ok()) {
+    point_.notes.push_back("earlier deletions were not looked for: " +
+                           base::error_text(note.status()));
+  } else if (!note->empty()) {
+    point_.notes.push_back(*note);
   }
-  std::optional<Row> first;
-  std::set<std::string> keys;
-  const auto collect = [&](const Row& row) {
-    const bool is_earlier = row.kind == ChangeKind::kDeleted && row.revision <= point_.revision;
-    const bool is_routine = row.is_owned || row.continued;
-    const bool stays_gone = !past_.contains(row.key) && !live_.contains(row.key);
-    if (!is_earlier || is_routine || !stays_gone) return;
-    if (!first) first = row;
-    keys.insert(row.key);
-  };
-  KEELSON_RETURN_IF_ERROR(read_history(with_.past, history, with_.values, collect).status());
-  if (!first) return absl::OkStatus();
-  const std::string others = keys.size() > 1 ? absl::StrCat(" and ", keys.size() - 1, " more") : "";
-  point_.notes.push_back(absl::StrCat("this does not bring back what was deleted shortly before: ",
-                                      describe_key(first->key, options_.root), others,
-                                      ". For that, pass --to-revision=", first->revision_before));
-  return absl::OkStatus();
 }
 
 absl::Status UndoJob::prepare() {
@@ -213,9 +198,7 @@ absl::Status UndoJob::prepare() {
   KEELSON_RETURN_IF_ERROR(
       mark_retired_keys(with_.server, with_.values, options_.root, live_, past_));
   plan_ = plan_undo(states(), request_);
-  if (request_.mistake == Mistake::kChange) return absl::OkStatus();
-  if (const absl::Status noted = note_earlier_deletions(); !noted.ok())
-    point_.notes.push_back("earlier deletions were not looked for: " + base::error_text(noted));
+  if (request_.mistake == Mistake::kDeletion) note_earlier_deletions();
   return absl::OkStatus();
 }
 

@@ -73,7 +73,7 @@ class UndoJob {
   absl::Status refresh_live(const KeyFilter& filter, ControllerPause* pause);
   absl::StatusOr<std::string> find_key(const ObjectName& name) const;
   KeyFilter planned_keys() const;
-  absl::Status note_earlier_deletions();
+  void note_earlier_deletions();
   absl::Status plan_again_and_write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome);
   absl::Status await_controllers(UndoOutcome& outcome);
 

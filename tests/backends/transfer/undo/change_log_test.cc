@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "absl/strings/str_cat.h"
+#include "backends/transfer/undo/history/earlier_deletions.h"
 #include "backends/transfer/undo/history/history.h"
 #include "tests/backends/transfer/undo/objects.h"
 
@@ -76,6 +77,12 @@ class HistoryTest : public ::testing::Test {
     std::vector<std::string> notes;
     return find_moment_before_deletion(record_, *record_.list_spans(notes), name, kRoot, values_);
   }
+  // The note of an undo of the namespace, if that is deleted now and has these objects.
+  std::string note(const std::vector<Stored>& objects) {
+    const Entries past = entries_of(objects), live;
+    const Moment now{record_.revision(), record_.time_of(record_.revision())};
+    return *describe_earlier_deletions(record_, {past, live, kRoot}, {"shop"}, now, values_);
+  }
   // Revisions 2 to 6. Rows begin after them.
   void fill() {
     for (const Stored& each : {shop_, web_, set_, pod_, secret_}) record_.put(each);
@@ -107,6 +114,38 @@ TEST_F(HistoryTest, LeavesOutLeasesEventsAndStatusUnlessAskedFor) {
   EXPECT_THAT(rows({.selection = {.root = "", .namespaces = {"other"}}}), ::testing::IsEmpty());
   EXPECT_THAT(rows({.selection = {}, .since = record_.time_of(8), .until = record_.time_of(10)}),
               ::testing::ElementsAre("10 changed deployment/web in shop"));
+}
+
+TEST_F(HistoryTest, NotesAnEarlierDeletionAndWhatGoingBackBeforeItLoses) {
+  using ::testing::EndsWith;
+  fill();
+  record_.remove(pod_);
+  EXPECT_EQ(note({shop_, web_, set_, secret_}), "");
+  record_.put(secret_.terminating());
+  record_.put(pod_.uid("2"));
+  const std::vector<Stored> objects = {shop_, web_, set_, pod_, secret_.terminating()};
+  EXPECT_THAT(note(objects), EndsWith("secret/db in shop. For that, pass --to-revision=7"));
+  record_.put(web_.with("/spec/image", "new"));
+  EXPECT_THAT(note(objects),
+              ::testing::HasSubstr("=7, which loses the later writes of deployment/web in shop."));
+  record_.remove(secret_);
+  record_.put(secret_.uid("2"));
+  EXPECT_EQ(note({shop_, web_, set_, pod_, secret_}), "");
+}
+
+TEST_F(HistoryTest, NotesAnEarlierDeletionOfTheNamespaceOrOfADefinition) {
+  const Stored database("Database", "example.com/databases/shop/db");
+  for (const Stored& container : {definition("databases"), shop_}) {
+    record_ = {};
+    for (const Stored& each : {shop_, definition("databases"), database}) record_.put(each);
+    record_.put(container.terminating());
+    record_.remove(database);
+    record_.remove(container);
+    record_.put(container.uid("2"));
+    EXPECT_THAT(note({shop_, definition("databases")}),
+                ::testing::EndsWith(describe_key(container.key(), kRoot) +
+                                    ". For that, pass --to-revision=4"));
+  }
 }
 
 TEST_F(HistoryTest, NamesOnlyTheManagerWhoseEntryIsNew) {
