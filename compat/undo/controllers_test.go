@@ -117,6 +117,14 @@ func TestTakingBackAndFailing(t *testing.T) {
 	keelson(t, "y\n", append(strings.Fields(takeBack), "--check-after=0s")...).expect(t, 0)
 	harness.Must(t, harness.Expect(mode() == "bad", "the undo was not taken back"))
 
+	// A deployment tool whose repository still has the bad change.
+	syncer := harness.NewWorkers(t)
+	syncer.Repeat(200*time.Millisecond, func(context.Context, int) {
+		_, _ = c.Request(http.MethodPatch, settings, `{"data": {"mode": "bad"}}`)
+	})
+	c.undo(arguments...).expect(t, 1, "configmap/settings in shop is again as it was before the undo")
+	syncer.Stop()
+
 	// A deployment tool that prunes what its repository lacks.
 	c.remove(settings)
 	tool := harness.NewWorkers(t)
@@ -183,6 +191,32 @@ func TestObjectsThatWentBeforeTheirNamespaceAreNamed(t *testing.T) {
 		further := regexp.MustCompile(`--to-revision=\d+`).FindString(plan.stderr)
 		c.undo("namespace/shop", "--dry-run", further).expect(t, 0, "secret/db", "deployment/web")
 	}
+}
+
+// These checks read fields that only a real kube-apiserver encodes as Protobuf.
+func TestGoingBackSparesClaimsAndJobs(t *testing.T) {
+	t.Parallel()
+	store, backups := startStore(t, harness.Native)
+	c, _ := startCluster(t, store)
+	c.Flags = []string{backups, "--controllers-stopped"}
+	const containers = `containers: [{name: c, image: app}]`
+	const claim = `{metadata: {name: %s}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}`
+	const jobs = "/apis/batch/v1/namespaces/default/jobs"
+	c.create(in("default", "serviceaccounts"), `{metadata: {name: default}, imagePullSecrets: [{name: registry}]}`)
+	c.create(in("default", "statefulsets"), `{metadata: {name: db}, spec: {replicas: 1, selector: {matchLabels: {app: db}},
+		persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}, volumeClaimTemplates: [`+claim+`],
+		template: {metadata: {labels: {app: db}}, spec: {`+containers+`}}}}`, "data")
+	c.create(jobs, `{metadata: {name: migrate}, spec: {template: {spec: {restartPolicy: Never, `+containers+`}}}}`)
+	good := c.revision()
+
+	c.send(http.MethodPatch, in("default", "serviceaccounts")+"/default", `{"imagePullSecrets": null}`)
+	c.send(http.MethodPatch, in("default", "statefulsets")+"/db", `{"spec": {"replicas": 2}}`)
+	c.create(in("default", "persistentvolumeclaims"), claim, "data-db-1")
+	c.create(in("default", "pods"), `{metadata: {name: db-1}, spec: {nodeName: n1, `+containers+`}}`)
+	c.send(http.MethodDelete, jobs+"/migrate?propagationPolicy=Background", "")
+	c.undo("namespace/default", fmt.Sprint("--to-revision=", good)).expect(t, 0, "Done: replace 1;", "serviceaccount/default",
+		"statefulset/db in default is left out: it would scale down and delete persistentvolumeclaim/data-db-1",
+		"job/migrate in default is left out: it may have finished since")
 }
 
 func TestADeletionThatHangsIsEnded(t *testing.T) {

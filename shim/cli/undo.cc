@@ -22,7 +22,7 @@ namespace keelson::cli {
 namespace {
 
 constexpr char kHowToName[] =
-    "to replace or delete such an object all the same, add it to the command as TYPE/NAME";
+    "to write or delete such an object all the same, add it to the command as TYPE/NAME";
 
 bool operator_agrees() {
   print_to_stderr("Go ahead? [y/N] ");
@@ -136,7 +136,9 @@ class UndoRun {
            " was not written, because a client has changed it");
     for (const std::string& key : outcome_.losses)
       tell("warning: " + states.describe(key) + " was deleted again");
-    if (!outcome_.conflicts.empty() || !outcome_.losses.empty()) {
+    for (const std::string& key : outcome_.relapses)
+      tell("warning: " + states.describe(key) + " is again as it was before the undo");
+    if (!outcome_.conflicts.empty() || !outcome_.losses.empty() || !outcome_.relapses.empty()) {
       return absl::AbortedError(
           "not all objects have survived; stop the operator or deployment tool that changes them, "
           "and repeat the command");
@@ -163,6 +165,7 @@ class UndoRun {
     out.update(plan_json(job_.states(), job_.plan()));
     out["conflicts"] = printable(outcome_.conflicts);
     out["lost"] = printable(outcome_.losses);
+    out["changed_back"] = printable(outcome_.relapses);
     if (outcome_.pause) out["pause_seconds"] = base::seconds(*outcome_.pause);
     out["take_back"] = take_back_;
     out["error"] = base::error_text(status);

@@ -229,7 +229,8 @@ CI = [
     replace(BY_NAME["package"], share="the image", seconds=45, selections=(Selection("packaging", _only("Image")),)),
     BY_NAME["flags"],
     _share("undo", 120, "Accidents|KilledUndoUnderBothEncryptions|HistoryOfRealObjects|DiffHidesWhatIsEncryptedLater|"
-                        "ARestoredNodePortIsTaken|RestoreNeedsOnlyTheKeysOfItsPrefix|RestoreSkipsWhatWouldDoHarm", BY_NAME["undo"].tools),
+                        "ARestoredNodePortIsTaken|GoingBackSparesClaimsAndJobs|RestoreNeedsOnlyTheKeysOfItsPrefix|"
+                        "RestoreSkipsWhatWouldDoHarm", BY_NAME["undo"].tools),
     BY_NAME["metrics"],
     BY_NAME["deploy"],
     _programs("tsan", 90, "backends_contract_test", "transport_test", "shim_watch_test"),

@@ -49,21 +49,57 @@ Definition read_definition(const Field& definition) {
   return out;
 }
 
+void read_pod(const Field& pod, Object& out) {
+  const Field spec = pod["spec"];
+  out.node = spec["nodeName"].text();
+  out.progress = absl::HashOf(out.node);
+  const std::string policy = spec["restartPolicy"].text(), phase = pod["status"]["phase"].text();
+  const bool runs_to_completion = policy == "Never" || policy == "OnFailure";
+  out.is_unfinished = runs_to_completion && phase != "Succeeded" && phase != "Failed";
+  for (const Field& volume : spec.list("volumes")) {
+    const Field claim = volume["persistentVolumeClaim"];
+    if (claim.present()) out.claims.push_back(claim["claimName"].text());
+  }
+}
+
+bool has_settings(const Field& account) {
+  const Field metadata = account["metadata"];
+  return !metadata.list("labels").empty() || !metadata.list("annotations").empty() ||
+         !account.list("imagePullSecrets").empty() ||
+         account["automountServiceAccountToken"].present();
+}
+
+bool has_finished(const Field& job) {
+  return std::ranges::any_of(job["status"].list("conditions"), [](const Field& condition) {
+    const std::string type = condition["type"].text();
+    return (type == "Complete" || type == "Failed") && condition["status"].text() == "True";
+  });
+}
+
+std::optional<ScalingPolicy> read_scaling(const Field& spec) {
+  if (spec["persistentVolumeClaimRetentionPolicy"]["whenScaled"].text() != "Delete")
+    return std::nullopt;
+  ScalingPolicy out;
+  for (const Field& claim : spec.list("volumeClaimTemplates"))
+    out.claim_templates.push_back(claim["metadata"]["name"].text());
+  out.first_ordinal = std::max<int64_t>(0, spec["ordinals"]["start"].integer());
+  out.replicas = spec["replicas"].integer();
+  return out;
+}
+
 void read_core_kind(const Document& document, Object& out) {
   const std::string& kind = document.kind();
   const Field spec = document.root()["spec"];
   if (kind == "Namespace") append_texts(spec.list("finalizers"), out.finalizers);
-  if (kind == "Pod") {
-    out.node = spec["nodeName"].text();
-    out.progress = absl::HashOf(out.node);
-    for (const Field& volume : spec.list("volumes")) {
-      const Field claim = volume["persistentVolumeClaim"];
-      if (claim.present()) out.claims.push_back(claim["claimName"].text());
-    }
-  }
+  if (kind == "Pod") read_pod(document.root(), out);
   if (kind == "PersistentVolumeClaim") out.volume = spec["volumeName"].text();
   if (kind == "PersistentVolume") out.binding = read_binding(document.root());
   if (kind == "Service") read_service(spec, out);
+  if (kind == "ServiceAccount") out.has_settings = has_settings(document.root());
+  if (kind == "Node") {
+    for (const Field& range : spec.list("podCIDRs"))
+      out.addresses.push_back("pod range " + range.text());
+  }
 }
 
 }  // namespace
@@ -85,13 +121,17 @@ Object read_object(const Document& document) {
   }
   append_texts(metadata.list("finalizers"), out.finalizers);
   out.terminating = metadata["deletionTimestamp"].time().has_value();
-  out.content = absl::HashOf(document.root().digest({"metadata", "status"}),
-                             metadata.digest({"managedFields", "resourceVersion", "generation"}));
+  out.body = document.root().digest({"metadata", "status"});
+  out.content =
+      absl::HashOf(out.body, metadata.digest({"managedFields", "resourceVersion", "generation"}));
   if (document.api_version() == "v1") read_core_kind(document, out);
   if (document.api_version() == "batch/v1") {
     out.progress = document.root()["status"].digest();
     out.expires = document.root()["spec"]["ttlSecondsAfterFinished"].present();
+    out.is_unfinished = document.kind() == "Job" && !has_finished(document.root());
   }
+  if (document.api_version() == "apps/v1" && document.kind() == "StatefulSet")
+    out.scaling = read_scaling(document.root()["spec"]);
   if (document.kind() == "CustomResourceDefinition")
     out.definition = read_definition(document.root());
   return out;

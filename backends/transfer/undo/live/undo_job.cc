@@ -273,8 +273,13 @@ absl::Status UndoJob::await_controllers(UndoOutcome& outcome) {
 
 absl::Status UndoJob::check_survival(UndoOutcome& outcome) {
   if (!options_.controllers_stopped) KEELSON_RETURN_IF_ERROR(await_controllers(outcome));
+  const Entries before = live_;
   KEELSON_RETURN_IF_ERROR(refresh_live(planned_keys(), nullptr));
   outcome.losses = find_losses(states(), plan_);
+  for (std::string& key : find_relapses(states(), plan_, before)) {
+    const bool was_written = std::ranges::count(outcome.conflicts, key) == 0;
+    if (was_written) outcome.relapses.push_back(std::move(key));
+  }
   return absl::OkStatus();
 }
 

@@ -40,6 +40,7 @@ struct UndoOutcome {
   std::optional<base::Duration> pause;  // until a controller manager led again
   std::vector<std::string> conflicts;   // keys that clients changed meanwhile
   std::vector<std::string> losses;      // see find_losses()
+  std::vector<std::string> relapses;    // see find_relapses()
 };
 
 class UndoJob {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "backends/transfer/undo/plan/derived.h"
 
 namespace keelson::undo {
@@ -99,6 +101,8 @@ std::optional<Finding> Checks::check_own_replacement(std::string_view key) const
     return found(Hazard::kUnreadable, key, "its volume may be in use" + cause);
   if (object->directory == kubernetes::kDefinitions)
     return found(Hazard::kUnreadable, key, "it may have stored a newer version since" + cause);
+  if (object->directory == "statefulsets")
+    return found(Hazard::kUnreadable, key, "it may scale down and delete claims" + cause);
   return std::nullopt;
 }
 
@@ -175,6 +179,7 @@ bool Checks::protect_unwritten_dependents(const Plan& plan) {
   }
   if (unwritten_dependents_.size() == known) return false;
   written_.clear();
+  removed_.clear();
   return true;
 }
 
@@ -225,7 +230,8 @@ std::optional<Finding> Checks::check_api_server_key(std::string_view key) const 
 std::string_view Checks::other_user(std::string_view key, const std::string& resource) const {
   const std::optional<ObjectKey> object = states_.parse(key);
   for (auto [user, end] = live_users_.equal_range(resource); object && user != end; ++user) {
-    if (user->second != key && states_.parse(user->second)->root == object->root)
+    const bool gives_it_up = is_written(user->second) || removed_.contains(user->second);
+    if (user->second != key && !gives_it_up && states_.parse(user->second)->root == object->root)
       return user->second;
   }
   return "";
@@ -237,9 +243,35 @@ std::optional<Finding> Checks::check_addresses(std::string_view key) const {
   for (const std::string& address : past.object->addresses) {
     const std::string_view user = other_user(key, address);
     if (user.empty()) continue;
-    return found(Hazard::kAddressTaken, key,
-                 "its " + address + " is taken by " + states_.describe(user) +
-                     "; create it again from its manifest");
+    return found(
+        Hazard::kAddressTaken, key,
+        "its " + address + " is taken by " + states_.describe(user) + "; create it anew instead");
+  }
+  return std::nullopt;
+}
+
+// The controller acts on the pods that are too many, and finds their claims by name.
+std::optional<Finding> Checks::check_scale_down(std::string_view key) const {
+  const Entry& past = *find_entry(states_.past, key);
+  const std::optional<ObjectKey> set = states_.parse(key);
+  if (!set || past.object == nullptr || !past.object->scaling) return std::nullopt;
+  const auto key_of = [&](std::string_view directory, const std::string& name) {
+    return ObjectKey{set->root, directory, set->name_space, name}.key();
+  };
+  const std::string pod_prefix = key_of(kubernetes::kPods, std::string(set->name) + "-");
+  for (auto pod = states_.live.lower_bound(pod_prefix);
+       pod != states_.live.end() && pod->first.starts_with(pod_prefix); ++pod) {
+    int64_t ordinal = 0;
+    const bool is_of_the_set = absl::SimpleAtoi(pod->first.substr(pod_prefix.size()), &ordinal);
+    if (!is_of_the_set || past.object->scaling->keeps(ordinal)) continue;
+    for (const std::string& name : past.object->scaling->claim_templates) {
+      const std::string claim = key_of(
+          kubernetes::kClaims, absl::StrCat(name, "-", std::string(set->name), "-", ordinal));
+      if (!states_.live.contains(claim) || named_.contains(claim)) continue;
+      return found(
+          Hazard::kDependentInUse, key,
+          "it would scale down and delete " + states_.describe(claim) + ", which is not named");
+    }
   }
   return std::nullopt;
 }

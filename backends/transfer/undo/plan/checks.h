@@ -32,14 +32,18 @@ class Checks {
   // Whether kube-apiserver would fail to decrypt the past value, and whether that is unknown.
   std::optional<Finding> check_api_server_key(std::string_view key) const;
   std::optional<Finding> check_unconfirmed_key(std::string_view key) const;
-  // Whether another Service has an address or a node port of the past one.
-  std::optional<Finding> check_addresses(std::string_view key) const;
+  // Whether the past StatefulSet has fewer replicas, and would delete the claims of the others.
+  std::optional<Finding> check_scale_down(std::string_view key) const;
 
   // The following checks are about the state after the writes so far, which this records. Call it
   // in the order of order.h.
   void will_write(std::string_view key) { written_.emplace(key); }
   bool is_written(std::string_view key) const { return written_.contains(key); }
+  // Removals come last, but free their addresses for the writes. Call it before those.
+  void will_remove(std::string_view key) { removed_.emplace(key); }
 
+  // Whether another object has an address of the past one.
+  std::optional<Finding> check_addresses(std::string_view key) const;
   // Whether the past object lacks its namespace or its definition.
   std::optional<Finding> check_containers(std::string_view key) const;
   // Whether its definition lacks the version in which it is stored.
@@ -76,7 +80,7 @@ class Checks {
   const NamedKeys& named_;
   const Ownership past_, live_;
   std::multimap<std::string, std::string_view> live_users_;  // of addresses and disks
-  std::set<std::string, std::less<>> written_;
+  std::set<std::string, std::less<>> written_, removed_;
   std::set<std::string_view> unwritten_dependents_;
 };
 

@@ -17,11 +17,12 @@ Derivation derivation_of(const Entries& entries, std::string_view root, std::str
   using enum Derivation;
   const kubernetes::ObjectKey object = *kubernetes::parse_object_key(key, root);
   const std::string_view directory = object.directory;
-  if (directory == "serviceaccounts" && object.name == "default") return kFixedName;
+  const Entry& entry = *find_entry(entries, key);
+  if (directory == "serviceaccounts" && object.name == "default")
+    return entry.has_settings() ? kNone : kFixedName;
   if (directory == "configmaps" && object.name == "kube-root-ca.crt") return kFixedName;
   if (directory == kubernetes::kEndpoints && follows_a_selector(entries, object)) return kMadeAnew;
 
-  const Entry& entry = *find_entry(entries, key);
   const kubernetes::OwnerReference* controller =
       entry.object == nullptr ? nullptr : entry.object->controller();
   if (controller == nullptr) return kNone;

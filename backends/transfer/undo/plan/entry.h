@@ -32,6 +32,7 @@ struct Entry {
   // Whether it is the data of another client than kube-apiserver.
   bool is_plain_data() const { return object == nullptr && api_server_key.empty(); }
   bool is_terminating() const { return object != nullptr && object->terminating; }
+  bool has_settings() const { return object != nullptr && object->has_settings; }
 };
 using Entries = std::map<std::string, Entry, std::less<>>;
 

@@ -67,6 +67,7 @@ enum class Hazard : uint8_t {
   kVolumeTaken,
   kVolumeErased,
   kAddressTaken,
+  kPortNotReserved,
   kRetiredKey,
   kLeaderLease,
   kTerminating,

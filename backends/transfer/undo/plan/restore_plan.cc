@@ -15,8 +15,7 @@ class RestorePlanner {
 
   Plan plan() && {
     for (const std::string& key : request_.keys) add_write(key);
-    for (const std::string& key : request_.extra)
-      plan_.steps.push_back({key, refuses(checks_.check_removal(key)) ? kSkip : kRemove});
+    for (const std::string& key : request_.extra) add_removal(key);
     order_steps(states_, checks_.past_ownership(), plan_.steps);
     for (Step& step : plan_.steps) {
       if (step.writes_value()) check_surroundings(step);
@@ -56,12 +55,30 @@ class RestorePlanner {
     }
   }
 
+  void add_removal(const std::string& key) {
+    const Action action = refuses(checks_.check_removal(key)) ? kSkip : kRemove;
+    if (action == kRemove) checks_.will_remove(key);
+    plan_.steps.push_back({key, action});
+  }
+
+  // A restore writes only the selected keys, and so not kube-apiserver's bitmap of node ports.
+  std::optional<Finding> check_reservation(const std::string& key) const {
+    const Entry &past = states_.past.at(key), *live = find_entry(states_.live, key);
+    if (past.object == nullptr || past.object->node_ports.empty()) return std::nullopt;
+    const bool has_its_ports = live != nullptr && live->object != nullptr &&
+                               live->object->node_ports == past.object->node_ports;
+    if (has_its_ports) return std::nullopt;
+    return Finding{Hazard::kPortNotReserved, key,
+                   "for three minutes, kube-apiserver may give its node port to another Service; "
+                   "`keelson undo` prevents that"};
+  }
+
   void check_surroundings(Step& step) {
     const std::optional<Finding> orphan = checks_.check_owners(step.key);
     const bool orphans_live_object = orphan && checks_.changes_owners(step.key);
     if (refuses(checks_.check_volume(step.key)) ||
         refuses(checks_.check_stored_version(step.key)) ||
-        (orphans_live_object && refuses(orphan))) {
+        refuses(checks_.check_scale_down(step.key)) || (orphans_live_object && refuses(orphan))) {
       step.action = kSkip;
       return;
     }
@@ -70,7 +87,8 @@ class RestorePlanner {
     plan_.warn(checks_.check_containers(step.key));
     plan_.warn(orphan);
     plan_.warn(checks_.check_unconfirmed_key(step.key));
-    plan_.warn(checks_.check_addresses(step.key));
+    const std::optional<Finding> taken = checks_.check_addresses(step.key);
+    plan_.warn(taken ? taken : check_reservation(step.key));
     checks_.will_write(step.key);
   }
 

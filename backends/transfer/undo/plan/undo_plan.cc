@@ -26,6 +26,10 @@ std::optional<Finding> check_cluster(const States& states) {
                  "objects from there, use `keelson restore`"};
 }
 
+bool have_same_body(const Entry& a, const Entry& b) {
+  return a.object != nullptr && b.object != nullptr && a.object->body == b.object->body;
+}
+
 class UndoPlanner {
  public:
   UndoPlanner(const States& states, const UndoRequest& request, Checks& checks)
@@ -68,6 +72,7 @@ class UndoPlanner {
           confirmed->second != states_.live.at(key).create)
         return plan_.leave_out({Hazard::kNotConfirmed, key, "it changed after the plan was shown"});
     }
+    if (action == Action::kRemove) checks_.will_remove(key);
     candidates_.push_back({key, action});
   }
 
@@ -81,8 +86,7 @@ class UndoPlanner {
     const Entry &past = states_.past.at(key), *live = find_entry(states_.live, key);
     if (refuses(checks_.check_lease(key))) return;
     if (past.is_terminating()) {
-      if (!is_named(key)) return;
-      plan_.leave_out({Hazard::kTerminating, key, "it was being deleted then; go further back"});
+      report_earlier_deletion(key, live);
     } else if (live != nullptr && has_same_content(past, *live)) {
       ++plan_.unchanged;
     } else if (is_made_anew(key)) {
@@ -98,7 +102,28 @@ class UndoPlanner {
     }
   }
 
+  // Its value at that point would only end in the same deletion.
+  void report_earlier_deletion(const std::string& key, const Entry* live) {
+    const bool is_back = live != nullptr && !live->is_terminating() &&
+                         compare_identity(states_.past.at(key), *live) == Identity::kSame;
+    const bool is_missed = !is_back && derivation(states_.past, key) == Derivation::kNone;
+    if (!is_named(key) && !is_missed) return;
+    const std::string remedy = request_.mistake == Mistake::kDeletion
+                                   ? "to have it back, undo it alone before this"
+                                   : "go further back";
+    plan_.leave_out({Hazard::kTerminating, key, "it was being deleted then; " + remedy});
+  }
+
+  // Unlike the moment before a deletion, a chosen one may be long before the object ended.
+  std::optional<Finding> check_second_run(const std::string& key, const Entry& past) const {
+    const bool was_unfinished = past.object != nullptr && past.object->is_unfinished &&
+                                derivation(states_.past, key) == Derivation::kNone;
+    if (request_.mistake != Mistake::kChange || !was_unfinished) return std::nullopt;
+    return Finding{Hazard::kHasRun, key, "it may have finished since, and would run again"};
+  }
+
   void consider_missing(const std::string& key, const Entry& past) {
+    if (refuses(check_second_run(key, past))) return;
     const bool may_be_terminating = request_.mistake == Mistake::kDeletion && past.is_opaque() &&
                                     states_.parse(key)->is_container();
     if (may_be_terminating) {
@@ -139,7 +164,9 @@ class UndoPlanner {
         request_.mistake == Mistake::kChange && is_named_or_inside(request_, *states_.parse(key));
     const bool returns_to_its_owner = is_named(key) && checks_.changes_owners(key);
     if (!is_set_back && !returns_to_its_owner) return;
-    if (derivation(states_.past, key) != Derivation::kNone && !is_named(key)) {
+    const bool is_derived =
+        derivation(states_.past, key) != Derivation::kNone && !live.has_settings();
+    if (is_derived && !is_named(key)) {
       ++plan_.left_to_controllers;
       return;
     }
@@ -199,7 +226,7 @@ class UndoPlanner {
     }
     if (refuses(checks_.check_api_server_key(key)) || refuses(checks_.check_containers(key)) ||
         refuses(checks_.check_addresses(key)) || refuses(checks_.check_volume(key)) ||
-        refuses(checks_.check_stored_version(key)))
+        refuses(checks_.check_stored_version(key)) || refuses(checks_.check_scale_down(key)))
       return false;
     std::optional<Finding> orphan = checks_.check_owners(key);
     const bool store_had_an_owner = !checks_.past_ownership().owners_of(key).empty();
@@ -273,6 +300,21 @@ std::vector<std::string> find_losses(const States& states, const Plan& plan) {
     const bool survived = live != nullptr && !live->is_terminating() &&
                           compare_identity(past, *live) != Identity::kOther;
     if (!survived) out.push_back(step.key);
+  }
+  return out;
+}
+
+std::vector<std::string> find_relapses(const States& states, const Plan& plan,
+                                       const Entries& before) {
+  std::vector<std::string> out;
+  for (const Step& step : plan.steps) {
+    const Entry *bad = find_entry(before, step.key), *live = find_entry(states.live, step.key);
+    if (bad == nullptr || live == nullptr) continue;
+    if (derivation_of(states.live, states.root, step.key) != Derivation::kNone) continue;
+    const bool has_relapsed =
+        step.action == Action::kRemove ||
+        (have_same_body(*live, *bad) && !have_same_body(*live, states.past.at(step.key)));
+    if (has_relapsed) out.push_back(step.key);
   }
   return out;
 }

@@ -34,4 +34,9 @@ std::map<std::string, Revision> overwritten_by(const Plan& plan, const Entries& 
 // those that controllers delete in their normal work.
 std::vector<std::string> find_losses(const States& states, const Plan& plan);
 
+// The keys that the plan has removed or set back, and that a client has since given the state that
+// they had `before` it. Other changes do not count: controllers make them in their normal work.
+std::vector<std::string> find_relapses(const States& states, const Plan& plan,
+                                       const Entries& before);
+
 }  // namespace keelson::undo

@@ -79,6 +79,15 @@ inline Stored volume(const std::string& name, const std::string& policy) {
       .with("/spec/csi", {{"driver", "example.com"}, {"volumeHandle", name}});
 }
 
+// Its controller deletes the claims "data-db-N" of the pods that it scales away.
+inline Stored pruning_set(int replicas) {
+  return Stored("StatefulSet", "statefulsets/shop/db")
+      .with("/apiVersion", "apps/v1")
+      .with("/spec/replicas", replicas)
+      .with("/spec/persistentVolumeClaimRetentionPolicy/whenScaled", "Delete")
+      .with("/spec/volumeClaimTemplates/0/metadata/name", "data");
+}
+
 inline Entry entry_of(const std::string& key, const std::string& value, Revision create = 1) {
   return ValueReader(nullptr).read({key, value, create, create, 1, 0});
 }

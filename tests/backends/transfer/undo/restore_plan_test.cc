@@ -84,6 +84,24 @@ TEST(RestorePlanTest, SkipsADefinitionWhoseVersionsItCannotRead) {
               ::testing::ElementsAre(::testing::StartsWith("unreadable leaves out")));
 }
 
+TEST(RestorePlanTest, SkipsAStatefulSetThatWouldDeleteAClaim) {
+  const Stored second = claim("shop/data-db-1", "b"), pod("Pod", "pods/shop/db-1");
+  const Plan plan = restore_all(entries_of({pruning_set(1), second, pod}),
+                                entries_of({pruning_set(2), second, pod}));
+  EXPECT_THAT(steps_of(plan), ::testing::ElementsAre("skip statefulsets/shop/db"));
+}
+
+TEST(RestorePlanTest, WarnsOfANodePortThatKubeApiServerDoesNotKnow) {
+  const Stored shop = name_space("shop");
+  const Stored web =
+      Stored("Service", "services/specs/shop/web").with("/spec/ports/0/nodePort", 30080);
+  const Entries past = entries_of({shop, web});
+  EXPECT_THAT(findings_of(restore_all(past, entries_of({shop}))),
+              ::testing::ElementsAre("port_not_reserved at services/specs/shop/web"));
+  EXPECT_THAT(findings_of(restore_all(past, entries_of({shop, web.with("/spec/type", "bad")}))),
+              ::testing::IsEmpty());
+}
+
 TEST(RestorePlanTest, WarnsOfWhatKubernetesWillDeleteAgain) {
   const Stored tenant("Tenant", "example.com/tenants/a");
   const Plan plan = restore_all(entries_of({name_space("shop").owned_by(tenant),

@@ -257,6 +257,72 @@ TEST_F(UndoPlanTest, WhatHasRunSinceIsNotSetBack) {
                           "has_run leaves out pods/shop/new"));
 }
 
+TEST_F(UndoPlanTest, WhatMayHaveFinishedSinceDoesNotRunAgain) {
+  const Stored job = Stored("Job", "jobs/shop/migrate").with("/apiVersion", "batch/v1");
+  const Stored done = Stored("Job", "jobs/shop/done")
+                          .with("/apiVersion", "batch/v1")
+                          .with("/status/conditions/0", {{"type", "Complete"}, {"status", "True"}});
+  const Stored once = Stored("Pod", "pods/shop/once").with("/spec/restartPolicy", "Never");
+  const Stored of_job =
+      Stored("Pod", "pods/shop/migrate-a").with("/spec/restartPolicy", "Never").owned_by(job);
+  past_ = entries_of({shop_, job, done, once, of_job});
+  live_ = entries_of({shop_});
+  const Plan plan = undo({shop_}, Mistake::kChange);
+  EXPECT_THAT(steps_of(plan), ElementsAre("create jobs/shop/done"));
+  EXPECT_THAT(findings_of(plan), ElementsAre("has_run leaves out jobs/shop/migrate",
+                                             "has_run leaves out pods/shop/once"));
+  EXPECT_THAT(steps_of(undo({job}, Mistake::kChange)),
+              ElementsAre("create jobs/shop/migrate", "create pods/shop/migrate-a"));
+  EXPECT_THAT(findings_of(undo({shop_})), IsEmpty());
+}
+
+TEST_F(UndoPlanTest, AStatefulSetIsNotScaledDownOntoItsClaims) {
+  const Stored second = claim("shop/data-db-1", "b"), pod("Pod", "pods/shop/db-1");
+  const auto findings = [&](const Stored& past_set, const std::vector<Stored>& live) {
+    past_ = entries_of({shop_, past_set});
+    live_ = entries_of(live);
+    return findings_of(undo({past_set}, Mistake::kChange));
+  };
+  const auto is_refused = ElementsAre("dependent_in_use leaves out statefulsets/shop/db");
+  const std::vector<Stored> scaled_up = {shop_, pruning_set(3), second, pod};
+  EXPECT_THAT(findings(pruning_set(1), scaled_up), is_refused);
+  EXPECT_THAT(
+      steps_of(undo({pruning_set(1), second}, Mistake::kChange)),
+      ElementsAre("replace statefulsets/shop/db", "delete persistentvolumeclaims/shop/data-db-1"));
+  EXPECT_THAT(findings(pruning_set(3).with("/spec/ordinals/start", 2), scaled_up), is_refused);
+  EXPECT_THAT(findings(pruning_set(1), {shop_, second, pod}), is_refused) << "it adopts the pod";
+
+  EXPECT_THAT(findings(pruning_set(2), scaled_up), IsEmpty());
+  EXPECT_THAT(findings(pruning_set(1), {shop_, pruning_set(3), second}), IsEmpty());
+  EXPECT_THAT(
+      findings(pruning_set(1).with("/spec/persistentVolumeClaimRetentionPolicy", {}), scaled_up),
+      IsEmpty());
+}
+
+TEST_F(UndoPlanTest, TheSettingsOfTheDefaultServiceAccountAreNotLeftToItsController) {
+  const Stored plain("ServiceAccount", "serviceaccounts/shop/default");
+  const Stored pulling = plain.with("/imagePullSecrets/0/name", "registry");
+  for (const auto& [past, live] : {std::pair(pulling, plain), std::pair(plain, pulling)}) {
+    past_ = entries_of({shop_, past});
+    live_ = entries_of({shop_, live});
+    EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)),
+                ElementsAre("replace serviceaccounts/shop/default"));
+  }
+  live_ = entries_of({shop_, plain.uid("2")});
+  EXPECT_THAT(findings_of(undo({shop_})), IsEmpty());
+  past_ = entries_of({shop_, pulling});
+  EXPECT_THAT(findings_of(undo({shop_})),
+              ElementsAre("another_object leaves out serviceaccounts/shop/default"));
+}
+
+TEST_F(UndoPlanTest, ReportsWhatWasBeingDeletedBeforeItsNamespace) {
+  past_ = entries_of({shop_, data_.terminating(), web_, web_set_, web_pod_.terminating()});
+  EXPECT_THAT(findings_of(undo({shop_})),
+              ElementsAre("terminating leaves out persistentvolumeclaims/shop/data"));
+  live_ = entries_of({shop_, data_}, 2);
+  EXPECT_THAT(findings_of(undo({shop_})), IsEmpty());
+}
+
 TEST_F(UndoPlanTest, ANamedJobComesBackAndMayExpire) {
   const Stored cron("CronJob", "cronjobs/shop/mail");
   const Stored job =
@@ -290,6 +356,30 @@ TEST_F(UndoPlanTest, ATakenAddressOrNodePortLeavesAServiceOut) {
   past_ = entries_of({shop_, service.with("/spec/clusterIPs/0", "None")});
   live_ = entries_of({shop_, other.with("/spec/clusterIPs/0", "None")});
   EXPECT_THAT(steps_of(undo({service})), ElementsAre("create services/specs/shop/web"));
+}
+
+TEST_F(UndoPlanTest, AServiceThatThePlanDeletesGivesUpItsNodePort) {
+  const auto service = [](const std::string& name) {
+    return Stored("Service", "services/specs/shop/" + name).with("/spec/ports/0/nodePort", 30080);
+  };
+  past_ = entries_of({shop_, service("web")});
+  live_ = entries_of({shop_, service("renamed")});
+  EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)),
+              ElementsAre("create services/specs/shop/web", "delete services/specs/shop/renamed"));
+  live_ = entries_of({shop_, service("renamed").finalizer("balancer")});
+  EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)), IsEmpty());
+}
+
+TEST_F(UndoPlanTest, ANodeDoesNotShareItsPodRange) {
+  const auto node = [](const std::string& name, const std::string& range) {
+    return Stored("Node", "minions/" + name).with("/spec/podCIDRs/0", range);
+  };
+  const Stored old = node("old", "10.244.1.0/24");
+  past_ = entries_of({old});
+  live_ = entries_of({node("new", "10.244.1.0/24")});
+  EXPECT_THAT(findings_of(undo({old})), ElementsAre("address_taken leaves out minions/old"));
+  live_ = entries_of({node("new", "10.244.2.0/24")});
+  EXPECT_THAT(steps_of(undo({old})), ElementsAre("create minions/old"));
 }
 
 TEST_F(UndoPlanTest, EncryptedValuesComeLastAndNotUnderARetiredKey) {
@@ -336,6 +426,20 @@ TEST_F(UndoPlanTest, OnlyObjectsThatNoControllerMakesCountAsLost) {
   const Plan plan = undo({shop_});
   live_ = entries_of({shop_, web_, secret_.terminating(), data_.uid("2")}, 2);
   EXPECT_THAT(find_losses(states(), plan), ElementsAre(data_.key(), secret_.key()));
+}
+
+TEST_F(UndoPlanTest, OnlyTheReturnOfTheBadStateCountsAsARelapse) {
+  const Stored bad = web_.with("/spec/image", "bad");
+  const Stored noted = secret_.with("/metadata/annotations/by-a-controller", "2");
+  const Stored deny("NetworkPolicy", "networkpolicies/shop/deny");
+  past_ = entries_of({shop_, web_, secret_});
+  const Entries before = live_ = entries_of({shop_, bad, noted, deny});
+  const Plan plan = undo({shop_}, Mistake::kChange);
+  live_ =
+      entries_of({shop_, bad.with("/metadata/annotations/revision", "4"), noted, deny.uid("2")});
+  EXPECT_THAT(find_relapses(states(), plan, before), ElementsAre(web_.key(), deny.key()));
+  live_ = entries_of({shop_, web_.with("/spec/replicas", 5), noted});
+  EXPECT_THAT(find_relapses(states(), plan, before), IsEmpty());
 }
 
 }  // namespace
