@@ -49,7 +49,9 @@ std::optional<int> run_subcommand(const std::vector<std::string>& arguments, Com
   }
   if (command == nullptr) return std::nullopt;
   os::Signals::ignore_pipe();
-  return exit_code(*command, run_command(table, *command, rest));
+  absl::Status status = run_command(table, *command, rest);
+  status.Update(finish_results());
+  return exit_code(*command, status);
 }
 
 void print_outcome(const config::Outcome& outcome) {

@@ -16,6 +16,8 @@ absl::StatusOr<Target> parse_target(std::string_view endpoint, const ClientFiles
   out.tls = scheme == "https";
   if ((!out.tls && scheme != "http") || base::take_url_scheme(endpoint))
     return absl::InvalidArgumentError("unsupported URL scheme; use http:// or https://");
+  if (endpoint.find('@') != std::string_view::npos)
+    return absl::InvalidArgumentError("the URL must not contain a user or a password");
   while (endpoint.ends_with('/')) endpoint.remove_suffix(1);
   const std::optional<base::HostPort> address = base::split_host_port(endpoint);
   if (!address || address->host.empty() || address->port.empty() ||

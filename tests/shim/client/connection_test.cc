@@ -161,6 +161,8 @@ TEST_F(ConnectionTest, AcceptsEtcdEndpointsButNoGrpcSchemes) {
         << bad;
   for (const char* bad : {"", "host", "host:", ":1", "[]:1", "https://host", "http://host:1/v3"})
     EXPECT_EQ(error_message(parse_target(bad, {})), "the address is not host:port") << bad;
+  EXPECT_EQ(error_message(parse_target("http://root:secret@host:1", {})),
+            "the URL must not contain a user or a password");
 }
 
 TEST_F(ConnectionTest, RejectsATokenThatCannotBeSent) {
