@@ -86,6 +86,21 @@ std::vector<Field> Field::list(std::string_view name) const {
   return out;
 }
 
+std::string Field::text_in(std::string_view name, std::string_view key) const {
+  constexpr uint32_t kKey = 1, kValue = 2;
+  if (json_ != nullptr) return (*this)[name][key].text();
+  for (const Field& entry : protobuf_values(name)) {
+    std::string_view entry_key, value;
+    for (base::wire::Reader reader(entry.bytes_); reader.next();) {
+      if (reader.type() != base::wire::kBytes) continue;
+      if (reader.field() == kKey) entry_key = reader.bytes();
+      if (reader.field() == kValue) value = reader.bytes();
+    }
+    if (entry_key == key) return std::string(value);
+  }
+  return "";
+}
+
 std::string Field::text() const {
   if (json_ == nullptr) return std::string(bytes_);
   return json_->is_string() ? json_->get<std::string>() : "";

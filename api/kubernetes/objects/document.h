@@ -27,6 +27,8 @@ class Field {
   Field operator[](std::string_view name) const;
   // The elements of the list `name`. A map has at least one if it is not empty.
   std::vector<Field> list(std::string_view name) const;
+  // The value of `key` in the map of strings `name`.
+  std::string text_in(std::string_view name, std::string_view key) const;
 
   bool present() const { return present_; }
   std::string text() const;

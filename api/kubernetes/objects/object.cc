@@ -69,6 +69,16 @@ bool has_settings(const Field& account) {
          account["automountServiceAccountToken"].present();
 }
 
+// The token controller deletes a token without its account, as the garbage collector would.
+void read_token_owner(const Field& secret, Object& out) {
+  if (secret["type"].text() != "kubernetes.io/service-account-token") return;
+  const Field metadata = secret["metadata"];
+  const OwnerReference account{
+      "ServiceAccount", metadata.text_in("annotations", "kubernetes.io/service-account.name"),
+      metadata.text_in("annotations", "kubernetes.io/service-account.uid")};
+  if (!account.uid.empty()) out.owners.push_back(account);
+}
+
 bool has_finished(const Field& job) {
   return std::ranges::any_of(job["status"].list("conditions"), [](const Field& condition) {
     const std::string type = condition["type"].text();
@@ -95,6 +105,7 @@ void read_core_kind(const Document& document, Object& out) {
   if (kind == "PersistentVolumeClaim") out.volume = spec["volumeName"].text();
   if (kind == "PersistentVolume") out.binding = read_binding(document.root());
   if (kind == "Service") read_service(spec, out);
+  if (kind == "Secret") read_token_owner(document.root(), out);
   if (kind == "ServiceAccount") out.has_settings = has_settings(document.root());
   if (kind == "Node") {
     for (const Field& range : spec.list("podCIDRs"))

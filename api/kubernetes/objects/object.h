@@ -45,8 +45,8 @@ struct ScalingPolicy {
 
 struct Object {
   std::string uid;
-  std::string version;  // its apiVersion without the group
-  std::vector<OwnerReference> owners;
+  std::string version;                  // its apiVersion without the group
+  std::vector<OwnerReference> owners;   // with the ServiceAccount of a token
   std::vector<std::string> finalizers;  // with those in the spec of a Namespace
   bool terminating = false;             // it has a deletionTimestamp
   // Field::digest() of all but its status and the metadata that every write changes.

@@ -81,6 +81,26 @@ TEST(ObjectTest, TheThirdFieldIsContentUnlessItIsTheStatus) {
   EXPECT_NE(content("ConfigMap", "a"), content("ConfigMap", "b"));
 }
 
+TEST(ObjectTest, ATokenIsOwnedByItsServiceAccount) {
+  const std::string type = "kubernetes.io/service-account-token";
+  const std::string prefix = "kubernetes.io/service-account.";
+  const nlohmann::json json = {
+      {"apiVersion", "v1"},
+      {"kind", "Secret"},
+      {"metadata", {{"annotations", {{prefix + "name", "ci"}, {prefix + "uid", "u"}}}}},
+      {"type", type}};
+  const std::string annotations = field(12, field(1, prefix + "name") + field(2, "ci")) +
+                                  field(12, field(1, prefix + "uid") + field(2, "u"));
+  const auto secret = [&](const std::string& of_type) {
+    return protobuf("v1", "Secret", field(1, annotations) + field(3, of_type));
+  };
+  for (const std::string& value : {json.dump(), secret(type)}) {
+    EXPECT_THAT(read_object(Document(value)).owners,
+                ::testing::ElementsAre(::testing::FieldsAre("ServiceAccount", "ci", "u", false)));
+  }
+  EXPECT_THAT(read_object(Document(secret("Opaque"))).owners, ::testing::IsEmpty());
+}
+
 TEST(ObjectTest, OtherValuesAreNoObjects) {
   const std::string deep =
       R"({"kind":"A","metadata":)" + std::string(100'000, '[') + std::string(100'000, ']') + "}";
