@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -118,6 +120,19 @@ func TestHistoryOfARunningServerSaysHowFarItReaches(t *testing.T) {
 }
 
 // The first values are in the backup as plaintext, and only a later change shows that they are confidential.
+func TestOutputToAFullDiskFails(t *testing.T) {
+	t.Parallel()
+	store, backups := startStore(t, harness.Native)
+	command := exec.Command(store.Binary, "history", backups, "--output=json")
+	full := harness.MustValue(os.OpenFile("/dev/full", os.O_WRONLY, 0))(t)
+	defer full.Close()
+	var stderr strings.Builder
+	command.Stdout, command.Stderr = full, &stderr
+	if command.Run() == nil || !strings.Contains(stderr.String(), "the output is incomplete: No space left") {
+		t.Fatalf("%v:\n%s", command.ProcessState, &stderr)
+	}
+}
+
 func TestDiffHidesWhatIsEncryptedLater(t *testing.T) {
 	t.Parallel()
 	store, backups := startStore(t, harness.Native)
@@ -135,8 +150,12 @@ func TestDiffHidesWhatIsEncryptedLater(t *testing.T) {
 	harness.Must(t, harness.WriteEncryptionConfig(keys, "prefixes: [/private/]", "key"))
 	store.Flags = append(store.Flags, "--encryption-config="+keys)
 	harness.Must(t, store.Restart())
-	awaitArchived(t, store, put("late"))
 	endpoints := "--endpoints=" + store.ClientURL
+	harness.Eventually(t, func() error {
+		output := keelson(t, "", "history", "--diff", backups).stdout
+		return harness.Expect(strings.Contains(output, "+ /public/") && !strings.Contains(output, "+ /private/"), "without a later change:\n%s", output)
+	})
+	awaitArchived(t, store, put("late"))
 	for _, flags := range [][]string{{backups}, {backups, "--encryption-config=" + keys}, {endpoints, "--encryption-config=" + keys}, {endpoints}} {
 		output := keelson(t, "", append([]string{"history", "--diff"}, flags...)...).expect(t, 0, "the value is hidden").stdout
 		showsPublic := flags[len(flags)-1] != endpoints

@@ -63,7 +63,9 @@ absl::Status HiddenValues::find(const FlagValues& flags, PastSource source, Past
     if (options.since && span.last_time < options.since) continue;
     KEELSON_RETURN_IF_ERROR(access.past().read_changes(span, is_selected, inspect));
   }
-  return absl::OkStatus();
+  // The start of encryption changes no key, but is followed by a full backup.
+  if (store_keys_ || spans.size() == 1) return absl::OkStatus();
+  return access.past().read_base(spans.back(), is_selected, inspect);
 }
 
 bool HiddenValues::hides(const undo::Row& row) const {

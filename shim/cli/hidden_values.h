@@ -13,7 +13,7 @@ namespace keelson::cli {
 class HiddenValues {
  public:
   // Reads all changes from `options.since` on. A value stays confidential even if it was written
-  // before its encryption began, which only a later change shows.
+  // before its encryption began, which only a later change or full backup shows.
   absl::Status find(const FlagValues& flags, PastSource source, PastAccess& access,
                     const undo::HistoryOptions& options);
 

@@ -100,8 +100,12 @@ void print_reach(const undo::HistoryReport& report, const undo::Past& past, Past
                 (source == PastSource::kServer ? " For earlier changes, pass --backup-url." : ""));
 }
 
-// Only a definition has the short names of its resource, and the past need not have that.
-void explain_unknown_types(const undo::Selection& selection) {
+void explain_empty_result(const undo::Selection& selection) {
+  if (selection.names_objects() && selection.prefixes.empty()) {
+    print_message("note: objects were looked for below " + base::printable(selection.root) +
+                  ". If kube-apiserver has another --etcd-prefix, pass that");
+  }
+  // Only a definition has the short names of its resource, and the past need not have that.
   std::vector<std::string> types = selection.types;
   for (const undo::ObjectName& object : selection.objects) types.push_back(object.type);
   for (const std::string& type : types) {
@@ -139,7 +143,7 @@ absl::Status run_history(const FlagValues& flags) {
   printer.finish(*report);
   flush_results();
   print_reach(*report, access.past(), source, printer.rows());
-  if (printer.rows() == 0) explain_unknown_types(options.selection);
+  if (printer.rows() == 0) explain_empty_result(options.selection);
   return absl::OkStatus();
 }
 

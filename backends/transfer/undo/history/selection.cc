@@ -30,10 +30,14 @@ std::string ObjectName::describe() const {
   return type + "/" + name + (is_namespace() ? "" : " (-n " + name_space + ")");
 }
 
+bool Selection::names_objects() const {
+  return !namespaces.empty() || !types.empty() || !names.empty() || !objects.empty();
+}
+
 bool Selection::matches(std::string_view key) const {
   if (!is_empty_or_has(prefixes, [&](const auto& prefix) { return key.starts_with(prefix); }))
     return false;
-  if (namespaces.empty() && types.empty() && names.empty() && objects.empty()) return true;
+  if (!names_objects()) return true;
   const std::optional<kubernetes::ObjectKey> object = kubernetes::parse_object_key(key, root);
   if (!object || (object->root != root && prefixes.empty())) return false;
   const std::string_view space = object->related_namespace();

@@ -29,6 +29,8 @@ struct Selection {
   std::vector<std::string> prefixes = {};
   std::vector<ObjectName> objects = {};
 
+  // Whether it selects by more than prefixes, and so only Kubernetes objects.
+  bool names_objects() const;
   bool matches(std::string_view key) const;
   // Whether a selected object may be deleted together with this one.
   bool is_related(std::string_view key) const;
