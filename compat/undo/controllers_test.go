@@ -193,6 +193,24 @@ func TestObjectsThatWentBeforeTheirNamespaceAreNamed(t *testing.T) {
 	}
 }
 
+// As after `kubectl delete -f` of a claim, which waits for its pod, and then of its namespace.
+func TestADeletionThatOverlapsThatOfItsNamespaceIsUndoneToo(t *testing.T) {
+	t.Parallel()
+	c := startWithControllers(t, harness.Native)
+	c.createNamespace("shop")
+	guarded := in("shop", "configmaps") + "/guarded"
+	c.create(in("shop", "configmaps"), `{metadata: {name: guarded, finalizers: [example.com/guard]}}`)
+	c.create(in("shop", "secrets"), `{metadata: {name: db}}`)
+	uid := c.get(guarded).Metadata.UID
+	c.send(http.MethodDelete, guarded, "")
+	c.send(http.MethodDelete, in("", "namespaces")+"/shop", "")
+	c.send(http.MethodPatch, guarded, `{"metadata": {"finalizers": null}}`)
+	harness.Await(t, "the end of the namespace", func() bool { return !c.exists(in("", "namespaces") + "/shop") })
+	c.undo("namespace/shop").expect(t, 0, "secret/db")
+	back := c.get(guarded).Metadata
+	harness.Must(t, harness.Expect(back.UID == uid && back.DeletionTimestamp == "", "it came back as %+v", back))
+}
+
 // These checks read fields that only a real kube-apiserver encodes as Protobuf.
 func TestGoingBackSparesClaimsAndJobs(t *testing.T) {
 	t.Parallel()

@@ -119,9 +119,13 @@ class UndoRun {
       KEELSON_RETURN_IF_ERROR(job_.check_ready());  // the answer may have taken hours
     }
     if (const absl::Status written = job_.write([this] { show_additions(); }, outcome_);
-        !written.ok())
-      return {written.code(), base::error_text(written) + "; repeat the command to finish"};
-    KEELSON_RETURN_IF_ERROR(job_.check_survival(outcome_));
+        !written.ok()) {
+      const char* state = outcome_.revision_before == 0 ? "; no object was written"
+                                                        : "; repeat the command to finish";
+      return {written.code(), base::error_text(written) + state};
+    }
+    KEELSON_RETURN_IF_ERROR(base::with_context("the objects are written, but not checked",
+                                               job_.check_survival(outcome_)));
     KEELSON_RETURN_IF_ERROR(verdict());
     show("Done: " + totals_text(job_.plan()) + ".\n");
     if (controllers_stopped_) tell("Start the controllers now. Then repeat this with --dry-run.");
@@ -144,10 +148,7 @@ class UndoRun {
           "and repeat the command");
     }
     for (const undo::Finding& finding : job_.plan().findings) {
-      const bool was_asked_for = job_.request().named.contains(finding.key) ||
-                                 finding.hazard == undo::Hazard::kOtherCluster ||
-                                 finding.hazard == undo::Hazard::kNotConfirmed;
-      if (finding.left_out && was_asked_for)
+      if (undo::defeats_request(finding, job_.request()))
         return absl::FailedPreconditionError(finding.text(states));
     }
     return absl::OkStatus();
@@ -187,6 +188,7 @@ absl::Status run_undo(const FlagValues& flags) {
   KEELSON_ASSIGN_OR_RETURN(undo::UndoOptions options, parse_undo_flags(flags));
   KEELSON_ASSIGN_OR_RETURN(const PastSource source, choose_past_source(flags));
   options.waits_for_archive = source == PastSource::kBackup;
+  const bool has_target = options.target.revision || options.target.time;
   PastAccess access;
   KEELSON_RETURN_IF_ERROR(access.open(flags, {.source = source,
                                               .server = EndpointUse::kOverwrite,
@@ -194,6 +196,11 @@ absl::Status run_undo(const FlagValues& flags) {
                                               .server_prefix = options.root,
                                               .reads_again = true}));
   const absl::Status status = UndoRun(flags, access, std::move(options)).run();
+  if (source == PastSource::kSnapshot && !has_target && absl::IsNotFound(status)) {
+    return {status.code(), base::error_text(status) +
+                               "; if it was taken before the deletion, pass its last revision as "
+                               "--to-revision"};
+  }
   const bool is_beyond_reach = absl::IsNotFound(status) || absl::IsOutOfRange(status);
   if (source != PastSource::kServer || !is_beyond_reach) return status;
   return {status.code(), base::error_text(status) + "; to go further back, pass --backup-url"};

@@ -67,10 +67,7 @@ ChangeLog::Version ChangeLog::read_version(std::string_view key,
 
 void ChangeLog::remember_base(std::string_view key, std::optional<std::string_view> value) {
   Version version = read_version(key, value);
-  if (version.terminating) {
-    version.deletion = std::make_shared<Cascade>(Cascade{std::string(key)});
-    remember_owner(key, version, version.deletion);
-  }
+  if (version.terminating) version.deletion = resume_deletion(key, version);
   versions_[std::string(key)] = std::move(version);
 }
 
@@ -94,7 +91,9 @@ void ChangeLog::add_write(const Change& change) {
       version.created && change.time && *version.created < *change.time - backup::kMaxClockSkew;
   const bool is_back =
       change.version == 1 && (is_older_than_its_key || deleted_owners_.contains(version.uid));
-  if (version.terminating) {
+  if (version.terminating && change.version == 1) {
+    version.deletion = resume_deletion(change.key, version);
+  } else if (version.terminating) {
     version.deletion = previous.deletion ? previous.deletion : begin_deletion(change, version);
   } else if (change.version == 1 || previous.terminating) {
     deleted_owners_.erase(version.uid);  // an undo has brought it back
@@ -176,6 +175,15 @@ std::shared_ptr<ChangeLog::Cascade> ChangeLog::begin_deletion(const Change& chan
   }
   ++row.cascade_size;
   if (row.cascade.size() < Row::kMaxListedKeys) row.cascade.emplace_back(change.key);
+  return cascade;
+}
+
+std::shared_ptr<ChangeLog::Cascade> ChangeLog::resume_deletion(std::string_view key,
+                                                               const Version& version) {
+  const auto known = deleted_owners_.find(version.uid);
+  if (known != deleted_owners_.end()) return known->second;
+  auto cascade = std::make_shared<Cascade>(Cascade{std::string(key)});
+  remember_owner(key, version, cascade);
   return cascade;
 }
 

@@ -81,6 +81,8 @@ class ChangeLog {
   void add_removal(const Change& change);
   std::shared_ptr<Cascade> find_cascade(std::string_view key, const Version& version) const;
   std::shared_ptr<Cascade> begin_deletion(const Change& change, const Version& version);
+  // For an object that is terminating when it is first seen, or was restored in that state.
+  std::shared_ptr<Cascade> resume_deletion(std::string_view key, const Version& version);
   void remember_owner(std::string_view key, const Version& version,
                       const std::shared_ptr<Cascade>& cascade);
   Row& row_of(const std::shared_ptr<Cascade>& cascade, const Change& change);

@@ -36,25 +36,38 @@ class EarlierChanges {
         absl::StrCat("this does not bring back what was deleted shortly before: ",
                      summarize(first->first, deletions_.size()),
                      ". For that, pass --to-revision=", first->second);
-    Revisions lost = writes_;
-    std::erase_if(lost, [&](const auto& write) { return write.second <= first->second; });
+    const Revisions lost = writes_after(first->second);
     if (lost.empty()) return out;
     return out + ", which loses the later writes of " +
            summarize(lost.begin()->first, lost.size()) +
            ". To keep those, undo each deleted object alone before this";
   }
 
+  std::optional<Revision> before_unfinished() const {
+    return unfinished_ && writes_after(*unfinished_).empty() ? unfinished_ : std::nullopt;
+  }
+
  private:
   using Revisions = std::map<std::string, Revision>;
+
+  Revisions writes_after(Revision revision) const {
+    Revisions out = writes_;
+    std::erase_if(out, [&](const auto& write) { return write.second <= revision; });
+    return out;
+  }
 
   void add_deletion(const Row& row, const kubernetes::ObjectKey& object) {
     const bool is_routine = row.is_owned;
     const bool has_known_start = row.revision_before != 0;
+    if (is_routine || !has_known_start) return;
+    // Even if it is back, so that the repeat of an interrupted undo goes back as far.
+    const Entry* past = find_entry(states_.past, row.key);
+    if (!unfinished_ && past != nullptr && past->is_terminating())
+      unfinished_ = row.revision_before;
     // A namespace or a definition that was created again lacks its objects.
     const bool is_replaced = !object.is_container() && (has_object(states_.past, row.key) ||
                                                         has_object(states_.live, row.key));
-    if (!is_routine && has_known_start && !is_replaced)
-      deletions_.try_emplace(row.key, row.revision_before);
+    if (!is_replaced) deletions_.try_emplace(row.key, row.revision_before);
   }
 
   void add_write(const Row& row, const kubernetes::ObjectKey& object) {
@@ -70,17 +83,18 @@ class EarlierChanges {
   }
 
   const States& states_;
-  Revisions deletions_;  // the revision before each began
-  Revisions writes_;     // the last one of each key
+  Revisions deletions_;                 // the revision before each began
+  Revisions writes_;                    // the last one of each key
+  std::optional<Revision> unfinished_;  // before the first deletion that was still going on
 };
 
 }  // namespace
 
-absl::StatusOr<std::string> describe_earlier_deletions(ChangeSource& past, const States& states,
-                                                       const std::vector<std::string>& namespaces,
-                                                       const Moment& moment,
-                                                       const ValueReader& values) {
-  if (namespaces.empty()) return "";
+absl::StatusOr<EarlierDeletions> find_earlier_deletions(ChangeSource& past, const States& states,
+                                                        const std::vector<std::string>& namespaces,
+                                                        const Moment& moment,
+                                                        const ValueReader& values) {
+  if (namespaces.empty()) return EarlierDeletions();
   HistoryOptions options{.selection = {.root = states.root, .namespaces = namespaces}};
   if (moment.time) options.since = *moment.time - kSameMistake;
   options.until = moment.time;
@@ -89,7 +103,7 @@ absl::StatusOr<std::string> describe_earlier_deletions(ChangeSource& past, const
     if (row.revision <= moment.revision) changes.add(row);
   };
   KEELSON_RETURN_IF_ERROR(read_history(past, options, values, add).status());
-  return changes.describe();
+  return EarlierDeletions{changes.describe(), changes.before_unfinished()};
 }
 
 }  // namespace keelson::undo

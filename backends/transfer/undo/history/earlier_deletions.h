@@ -1,6 +1,5 @@
-// Finds what was deleted shortly before a namespace, as by `helm uninstall`. An undo of the
-// namespace does not bring that back, and only the operator knows whether it was a mistake too.
-// The function blocks; one thread.
+// Finds what was deleted shortly before a namespace, as by `helm uninstall`. Only the operator
+// knows whether that was a mistake too. The function blocks; one thread.
 #pragma once
 
 #include <optional>
@@ -20,10 +19,17 @@ struct Moment {
   std::optional<absl::Time> time = std::nullopt;  // without one, all earlier changes count
 };
 
-// A sentence for the operator, or "" if there is no such deletion. Errors are those of `past`.
-absl::StatusOr<std::string> describe_earlier_deletions(ChangeSource& past, const States& states,
-                                                       const std::vector<std::string>& namespaces,
-                                                       const Moment& moment,
-                                                       const ValueReader& values);
+struct EarlierDeletions {
+  std::string note;  // a sentence for the operator; "" if there are none
+  // Set if some were still going on, as after `kubectl delete -f` of a claim and its namespace: the
+  // revision before the first of those began, unless going back to it would lose a write.
+  std::optional<Revision> before_unfinished = std::nullopt;
+};
+
+// Errors are those of `past`.
+absl::StatusOr<EarlierDeletions> find_earlier_deletions(ChangeSource& past, const States& states,
+                                                        const std::vector<std::string>& namespaces,
+                                                        const Moment& moment,
+                                                        const ValueReader& values);
 
 }  // namespace keelson::undo

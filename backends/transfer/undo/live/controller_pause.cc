@@ -82,8 +82,10 @@ absl::StatusOr<bool> ControllerPause::write(const StoredLease& old, const std::s
   write.value =
       values_.encrypt_like(key_, old.value, kubernetes::write_leader_record(old.plaintext, record));
   next_renewal_ = server_.clock().now() + kRenewalInterval;
-  KEELSON_ASSIGN_OR_RETURN(const WriteOutcome outcome, perform_write(server_, write, values_));
-  return outcome == WriteOutcome::kDone;
+  const absl::StatusOr<WriteOutcome> outcome = try_write(server_, write, values_);
+  KEELSON_RETURN_IF_ERROR(
+      base::with_context("cannot write the Lease of kube-controller-manager", outcome.status()));
+  return *outcome == WriteOutcome::kDone;
 }
 
 absl::StatusOr<base::Duration> ControllerPause::take() {

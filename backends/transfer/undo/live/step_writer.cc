@@ -50,33 +50,6 @@ const mvccpb::KeyValue* found_by(const etcdserverpb::TxnResponse& response, int 
   return range.kvs().empty() ? nullptr : &range.kvs(0);
 }
 
-absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
-                                       const ValueReader& values,
-                                       const std::optional<Fence>& fence) {
-  constexpr int kAttempts = 3;
-  if (write.lease != 0) KEELSON_RETURN_IF_ERROR(ensure_lease(server, write));
-  etcdserverpb::TxnRequest txn = transaction_of(write, fence);
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    etcdserverpb::TxnResponse response;
-    KEELSON_RETURN_IF_ERROR(server.call(txn, response));
-    if (response.succeeded()) return WriteOutcome::kDone;
-    const mvccpb::KeyValue *kv = found_by(response, 0), *fence_kv = found_by(response, 1);
-    if (fence && (fence_kv == nullptr || fence_kv->mod_revision() != fence->mod))
-      return absl::AbortedError("the pause of the controllers has ended");
-    // By an attempt whose response was lost, or by the garbage collector once an owner was gone.
-    const bool has_happened = write.step.action == Action::kRemove
-                                  ? kv == nullptr
-                                  : kv != nullptr && kv->value() == write.value;
-    if (has_happened) return WriteOutcome::kDone;
-    std::optional<Entry> current;
-    if (kv != nullptr)
-      current = values.read({kv->key(), kv->value(), kv->create_revision(), kv->mod_revision()});
-    if (!is_still_planned(write, current ? &*current : nullptr)) break;
-    txn.mutable_compare(0)->set_mod_revision(current ? current->mod : 0);
-  }
-  return WriteOutcome::kConflict;
-}
-
 }  // namespace
 
 absl::StatusOr<Write> prepare_write(const Step& step, const migrate::State& past,
@@ -103,6 +76,33 @@ bool is_still_planned(const Write& write, const Entry* current) {
   if (write.step.action == Action::kRevive)
     return current == nullptr || compare_identity(*write.live, *current) == Identity::kSame;
   return current != nullptr && has_same_content(*write.live, *current);
+}
+
+absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
+                                       const ValueReader& values,
+                                       const std::optional<Fence>& fence) {
+  constexpr int kAttempts = 3;
+  if (write.lease != 0) KEELSON_RETURN_IF_ERROR(ensure_lease(server, write));
+  etcdserverpb::TxnRequest txn = transaction_of(write, fence);
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    etcdserverpb::TxnResponse response;
+    KEELSON_RETURN_IF_ERROR(server.call(txn, response));
+    if (response.succeeded()) return WriteOutcome::kDone;
+    const mvccpb::KeyValue *kv = found_by(response, 0), *fence_kv = found_by(response, 1);
+    if (fence && (fence_kv == nullptr || fence_kv->mod_revision() != fence->mod))
+      return absl::AbortedError("the pause of the controllers has ended");
+    // By an attempt whose response was lost, or by the garbage collector once an owner was gone.
+    const bool has_happened = write.step.action == Action::kRemove
+                                  ? kv == nullptr
+                                  : kv != nullptr && kv->value() == write.value;
+    if (has_happened) return WriteOutcome::kDone;
+    std::optional<Entry> current;
+    if (kv != nullptr)
+      current = values.read({kv->key(), kv->value(), kv->create_revision(), kv->mod_revision()});
+    if (!is_still_planned(write, current ? &*current : nullptr)) break;
+    txn.mutable_compare(0)->set_mod_revision(current ? current->mod : 0);
+  }
+  return WriteOutcome::kConflict;
 }
 
 absl::StatusOr<WriteOutcome> perform_write(Server& server, const Write& write,

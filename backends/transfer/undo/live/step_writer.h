@@ -38,7 +38,11 @@ enum class WriteOutcome : uint8_t {
   kDone,
   kConflict,  // a client has changed the key, and that change stays
 };
-// Aborted if the fence does not hold. An error names the key. Blocks; thread-safe but for `server`.
+// Aborted if the fence does not hold. Blocks; thread-safe but for `server`.
+absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
+                                       const ValueReader& values,
+                                       const std::optional<Fence>& fence = std::nullopt);
+// The same for a step of a plan, whose key an error names.
 absl::StatusOr<WriteOutcome> perform_write(Server& server, const Write& write,
                                            const ValueReader& values,
                                            const std::optional<Fence>& fence = std::nullopt);

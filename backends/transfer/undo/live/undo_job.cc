@@ -158,21 +158,40 @@ KeyFilter UndoJob::planned_keys() const {
   return [this](std::string_view key) { return undo_reads(request_, options_.root, key); };
 }
 
-void UndoJob::note_earlier_deletions() {
+std::optional<Revision> UndoJob::note_earlier_deletions() {
   std::vector<std::string> namespaces;
   for (const ObjectName& name : options_.names) {
-    if (name.is_namespace()) namespaces.push_back(name.name);
+    const Entry* past =
+        find_entry(past_, ObjectKey{options_.root, kubernetes::kNamespaces, "", name.name}.key());
+    // Of an opaque one, the deletion's own cascade would look like earlier deletions.
+    const bool shows_its_deletion = past != nullptr && !past->is_opaque();
+    if (name.is_namespace() && shows_its_deletion) namespaces.push_back(name.name);
   }
   Moment moment{point_.revision};
   if (!point_.timeline.empty()) moment.time = point_.time;
-  const absl::StatusOr<std::string> note =
-      describe_earlier_deletions(with_.past, states(), namespaces, moment, with_.values);
-  if (!note.ok()) {
+  const absl::StatusOr<EarlierDeletions> found =
+      find_earlier_deletions(with_.past, states(), namespaces, moment, with_.values);
+  if (!found.ok()) {
     point_.notes.push_back("earlier deletions were not looked for: " +
-                           base::error_text(note.status()));
-  } else if (!note->empty()) {
-    point_.notes.push_back(*note);
+                           base::error_text(found.status()));
+    return std::nullopt;
   }
+  if (!found->note.empty()) point_.notes.push_back(found->note);
+  return found->before_unfinished;
+}
+
+absl::Status UndoJob::include_unfinished_deletions() {
+  const std::optional<Revision> earlier = note_earlier_deletions();
+  // The search has not seen the writes of other objects.
+  const bool is_within_search = std::ranges::all_of(request_.named, [&](const std::string& key) {
+    const std::string_view space = states().parse(key)->related_namespace();
+    return request_.named.contains(
+        ObjectKey{options_.root, kubernetes::kNamespaces, "", space}.key());
+  });
+  if (!earlier || !is_within_search) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(read_states({*earlier, std::nullopt}, planned_keys()));
+  note_earlier_deletions();
+  return absl::OkStatus();
 }
 
 absl::Status UndoJob::prepare() {
@@ -195,10 +214,10 @@ absl::Status UndoJob::prepare() {
     KEELSON_RETURN_IF_ERROR(read_states(target, planned_keys()));
   const bool has_target = options_.target.revision || options_.target.time;
   request_.mistake = has_target ? Mistake::kChange : Mistake::kDeletion;
+  if (!has_target) KEELSON_RETURN_IF_ERROR(include_unfinished_deletions());
   KEELSON_RETURN_IF_ERROR(
       mark_retired_keys(with_.server, with_.values, options_.root, live_, past_));
   plan_ = plan_undo(states(), request_);
-  if (request_.mistake == Mistake::kDeletion) note_earlier_deletions();
   return absl::OkStatus();
 }
 
@@ -258,8 +277,7 @@ absl::Status UndoJob::await_controllers(UndoOutcome& outcome) {
     KEELSON_ASSIGN_OR_RETURN(const bool have_resumed, pause_.have_resumed());
     if (have_resumed) break;
     if (clock.now() - released > kResumeWait) {
-      return absl::DeadlineExceededError(
-          "the objects are written, but no kube-controller-manager has resumed: start it");
+      return absl::DeadlineExceededError("no kube-controller-manager has resumed: start it");
     }
     if (clock.now() - released > kResumeHintAfter && !std::exchange(has_hinted, true))
       with_.tell("kube-controller-manager has exited. If nothing restarts it, start it now.");

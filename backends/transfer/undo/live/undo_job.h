@@ -74,7 +74,9 @@ class UndoJob {
   absl::Status refresh_live(const KeyFilter& filter, ControllerPause* pause);
   absl::StatusOr<std::string> find_key(const ObjectName& name) const;
   KeyFilter planned_keys() const;
-  void note_earlier_deletions();
+  // Returns EarlierDeletions::before_unfinished.
+  std::optional<Revision> note_earlier_deletions();
+  absl::Status include_unfinished_deletions();
   absl::Status plan_again_and_write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome);
   absl::Status await_controllers(UndoOutcome& outcome);
 

@@ -54,6 +54,7 @@ struct Step {
 enum class Hazard : uint8_t {
   // To the live object. Naming the object overrides these.
   kAnotherObject,
+  kMadeAnew,  // by the controller of an owner that an interrupted undo has brought back
   kFinalizer,
   kVolumeInUse,
   kHasRun,

@@ -46,8 +46,10 @@ class UndoPlanner {
     }
     order_steps(states_, checks_.past_ownership(), candidates_);
     for (const Step& step : candidates_) {
-      if (step.writes_value() && !fits_surroundings(step.key)) continue;
-      if (step.writes_value()) checks_.will_write(step.key);
+      if (step.writes_value()) {
+        if (!fits_surroundings(step.key) || refuses(check_confirmed(step))) continue;
+        checks_.will_write(step.key);
+      }
       plan_.steps.push_back(step);
     }
     add_warnings(scope);
@@ -64,15 +66,17 @@ class UndoPlanner {
     return plan_.refuses(std::move(finding), request_.named);
   }
 
+  // Call it after all other checks: what they refuse was not shown as a step either.
+  std::optional<Finding> check_confirmed(const Step& step) const {
+    const bool overwrites = step.action == Action::kReplace || step.action == Action::kRemove;
+    if (!overwrites || !request_.confirmed) return std::nullopt;
+    const auto shown = request_.confirmed->find(step.key);
+    if (shown != request_.confirmed->end() && shown->second == states_.live.at(step.key).create)
+      return std::nullopt;
+    return Finding{Hazard::kNotConfirmed, step.key, "it changed after the plan was shown"};
+  }
+
   void add_candidate(const std::string& key, Action action) {
-    const bool overwrites = action == Action::kReplace || action == Action::kRemove;
-    if (overwrites && request_.confirmed) {
-      const auto confirmed = request_.confirmed->find(key);
-      if (confirmed == request_.confirmed->end() ||
-          confirmed->second != states_.live.at(key).create)
-        return plan_.leave_out({Hazard::kNotConfirmed, key, "it changed after the plan was shown"});
-    }
-    if (action == Action::kRemove) checks_.will_remove(key);
     candidates_.push_back({key, action});
   }
 
@@ -143,9 +147,24 @@ class UndoPlanner {
     } else if (states_.parse(key)->is_container()) {
       // Naming it asks for its objects. Its old UID would gain nothing.
       plan_.warn(Finding{Hazard::kAnotherObject, key, "it was created again, and stays as it is"});
-    } else if (!refuses(checks_.check_replacement(key))) {
+    } else if (!refuses(check_new_object(key))) {
       add_candidate(key, Action::kReplace);
     }
+  }
+
+  std::optional<Finding> check_new_object(const std::string& key) const {
+    const auto was_brought_back = [&](std::string_view owner) {
+      const Entry &past = *find_entry(states_.past, owner), *live = find_entry(states_.live, owner);
+      return live != nullptr && live->create != past.create &&
+             compare_identity(past, *live) == Identity::kSame;
+    };
+    std::optional<Finding> finding = checks_.check_replacement(key);
+    if (finding && finding->hazard == Hazard::kAnotherObject &&
+        std::ranges::any_of(checks_.past_ownership().owners_of(key), was_brought_back)) {
+      finding->hazard = Hazard::kMadeAnew;
+      finding->reason += "; its owner came back before it";
+    }
+    return finding;
   }
 
   void consider_terminating(const std::string& key, const kubernetes::Object& live) {
@@ -200,7 +219,10 @@ class UndoPlanner {
         return;
       }
     }
-    if (!refuses(checks_.check_removal(key))) add_candidate(key, Action::kRemove);
+    if (refuses(checks_.check_removal(key)) || refuses(check_confirmed({key, Action::kRemove})))
+      return;
+    checks_.will_remove(key);
+    add_candidate(key, Action::kRemove);
   }
 
   // For an object that is missing or differs, given the writes so far.
@@ -280,6 +302,13 @@ Plan plan_undo(const States& states, const UndoRequest& request) {
     Plan plan = UndoPlanner(states, request, checks).plan();
     if (!checks.protect_unwritten_dependents(plan)) return plan;
   }
+}
+
+bool defeats_request(const Finding& finding, const UndoRequest& request) {
+  const bool leaves_job_unfinished = finding.hazard == Hazard::kOtherCluster ||
+                                     finding.hazard == Hazard::kNotConfirmed ||
+                                     finding.hazard == Hazard::kMadeAnew;
+  return finding.left_out && (leaves_job_unfinished || request.named.contains(finding.key));
 }
 
 std::map<std::string, Revision> overwritten_by(const Plan& plan, const Entries& live) {

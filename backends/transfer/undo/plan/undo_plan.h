@@ -27,6 +27,9 @@ struct UndoRequest {
 // Both states must have the keys of undo_reads() in undo_scope.h.
 Plan plan_undo(const States& states, const UndoRequest& request);
 
+// Whether the finding means that the undo does not do what was asked.
+bool defeats_request(const Finding& finding, const UndoRequest& request);
+
 // The value of UndoRequest::confirmed.
 std::map<std::string, Revision> overwritten_by(const Plan& plan, const Entries& live);
 

@@ -77,12 +77,13 @@ class HistoryTest : public ::testing::Test {
     std::vector<std::string> notes;
     return find_moment_before_deletion(record_, *record_.list_spans(notes), name, kRoot, values_);
   }
-  // The note of an undo of the namespace, if that is deleted now and has these objects.
-  std::string note(const std::vector<Stored>& objects) {
+  // For an undo of the namespace, if that is deleted now and has these objects.
+  EarlierDeletions earlier(const std::vector<Stored>& objects) {
     const Entries past = entries_of(objects), live;
     const Moment now{record_.revision(), record_.time_of(record_.revision())};
-    return *describe_earlier_deletions(record_, {past, live, kRoot}, {"shop"}, now, values_);
+    return *find_earlier_deletions(record_, {past, live, kRoot}, {"shop"}, now, values_);
   }
+  std::string note(const std::vector<Stored>& objects) { return earlier(objects).note; }
   // Revisions 2 to 6. Rows begin after them.
   void fill() {
     for (const Stored& each : {shop_, web_, set_, pod_, secret_}) record_.put(each);
@@ -125,7 +126,10 @@ TEST_F(HistoryTest, NotesAnEarlierDeletionAndWhatGoingBackBeforeItLoses) {
   record_.put(pod_.uid("2"));
   const std::vector<Stored> objects = {shop_, web_, set_, pod_, secret_.terminating()};
   EXPECT_THAT(note(objects), EndsWith("secret/db in shop. For that, pass --to-revision=7"));
+  EXPECT_EQ(earlier(objects).before_unfinished, 7);
+  EXPECT_EQ(earlier({shop_, web_, set_, pod_}).before_unfinished, std::nullopt) << "it has ended";
   record_.put(web_.with("/spec/image", "new"));
+  EXPECT_EQ(earlier(objects).before_unfinished, std::nullopt);
   EXPECT_THAT(note(objects),
               ::testing::HasSubstr("=7, which loses the later writes of deployment/web in shop."));
   record_.remove(secret_);
@@ -146,6 +150,16 @@ TEST_F(HistoryTest, NotesAnEarlierDeletionOfTheNamespaceOrOfADefinition) {
                 ::testing::EndsWith(describe_key(container.key(), kRoot) +
                                     ". For that, pass --to-revision=4"));
   }
+}
+
+TEST_F(HistoryTest, ARestoreOfATerminatingObjectBeginsNoNewDeletion) {
+  fill();
+  for (int round = 0; round < 2; ++round) {
+    record_.put(shop_.terminating());
+    record_.remove(shop_);
+    record_.take_full_backup();
+  }
+  EXPECT_EQ(*moment({"namespace", "shop", "shop"}), 6);
 }
 
 TEST_F(HistoryTest, NamesOnlyTheManagerWhoseEntryIsNew) {

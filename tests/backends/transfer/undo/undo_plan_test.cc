@@ -110,6 +110,22 @@ TEST_F(UndoPlanTest, ANamespaceThatWasCreatedAgainKeepsAllThatItHas) {
               ElementsAre("replace persistentvolumeclaims/shop/data", "create secrets/shop/db"));
 }
 
+TEST_F(UndoPlanTest, ARepeatFailsIfAControllerWasFasterThanTheInterruptedUndo) {
+  const Stored set("StatefulSet", "statefulsets/shop/db"), owned = data_.owned_by(set);
+  const auto fails = [&](const std::vector<Stored>& named) {
+    return std::ranges::any_of(
+        undo(named).findings, [&](const Finding& each) { return defeats_request(each, request_); });
+  };
+  past_ = entries_of({shop_, set, owned, retained_});
+  live_ = entries_of({shop_, set, owned.uid("2"), retained_}, 2);
+  EXPECT_TRUE(fails({shop_}));
+  EXPECT_FALSE(fails({shop_, owned}));
+  EXPECT_THAT(steps_of(undo({shop_, owned})),
+              ElementsAre("replace persistentvolumeclaims/shop/data"));
+  live_ = entries_of({shop_, set.uid("2"), data_.uid("3"), retained_}, 2);
+  EXPECT_FALSE(fails({shop_})) << "a deployment tool has made both";
+}
+
 TEST_F(UndoPlanTest, ABadChangeIsSetBackButFinalizersAndVolumesStay) {
   const Stored guarded = Stored("Service", "services/specs/shop/public").finalizer("balancer");
   const Stored set("StatefulSet", "statefulsets/shop/new");
@@ -419,6 +435,15 @@ TEST_F(UndoPlanTest, APlanThatIsMadeAgainOverwritesOnlyWhatWasShown) {
   EXPECT_THAT(steps_of(plan),
               ElementsAre("create configmaps/shop/settings", "replace deployments/shop/web"));
   EXPECT_THAT(findings_of(plan), ElementsAre("not_confirmed leaves out secrets/shop/db"));
+}
+
+TEST_F(UndoPlanTest, APlanThatIsMadeAgainLeavesAnObjectOutForTheSameReason) {
+  past_ = entries_of({shop_, pruning_set(1)});
+  live_ = entries_of(
+      {shop_, pruning_set(2), claim("shop/data-db-1", "b"), Stored("Pod", "pods/shop/db-1")});
+  const Plan shown = undo({pruning_set(1)}, Mistake::kChange);
+  request_.confirmed = overwritten_by(shown, live_);
+  EXPECT_EQ(findings_of(undo({pruning_set(1)}, Mistake::kChange)), findings_of(shown));
 }
 
 TEST_F(UndoPlanTest, OnlyObjectsThatNoControllerMakesCountAsLost) {
