@@ -10,9 +10,9 @@ spec:
   serviceName: {{ include "keelson.fullname" . }}-headless
   {{- /* No member is ready without a quorum, so they cannot start one after the other. */}}
   podManagementPolicy: Parallel
+  {{- /* No minReadySeconds: Kubernetes 1.37 updates all pods at once that are ready, but not yet for that long. */}}
   updateStrategy:
     type: RollingUpdate
-  minReadySeconds: 10
   selector:
     matchLabels: {{- include "keelson.serverSelector" . | nindent 6 }}
   template: {{- include "keelson.serverPod" . | nindent 4 }}
