@@ -122,7 +122,7 @@ func TestTakingBackAndFailing(t *testing.T) {
 	syncer.Repeat(200*time.Millisecond, func(context.Context, int) {
 		_, _ = c.Request(http.MethodPatch, settings, `{"data": {"mode": "bad"}}`)
 	})
-	c.undo(arguments...).expect(t, 1, "configmap/settings in shop is again as it was before the undo")
+	c.undo(arguments...).expect(t, 1, "configmap/settings in shop was changed back after the undo")
 	syncer.Stop()
 
 	// A deployment tool that prunes what its repository lacks.
@@ -149,7 +149,7 @@ func TestASuspendedUndoWritesNothingOnceTheControllersResume(t *testing.T) {
 	harness.Must(t, syscall.Kill(first.Pid(), syscall.SIGCONT))
 	<-first.Exited()
 	output := string(harness.MustValue(os.ReadFile(log))(t))
-	if first.Succeeded() || !strings.Contains(output, "another has their Lease") || c.exists(in("shop", "secrets")+"/db") {
+	if first.Succeeded() || !strings.Contains(output, "another has their Lease; no object was written") || c.exists(in("shop", "secrets")+"/db") {
 		t.Fatalf("%s:\n%s", first.Ending(), output)
 	}
 	keelson(t, "", arguments...).expect(t, 0, "Done: create 1")

@@ -98,6 +98,8 @@ func TestHistoryOfRealObjects(t *testing.T) {
 	c.remove(in("shop", "caches.example.com") + "/a")
 	c.undo("secret/db", "cache/a", "-n", "shop", backups).expect(t, 1, "undo them one at a time")
 	c.undo("deploy/wbe", "-n", "shop").expect(t, 1, "there is no deletion of deploy/wbe", "pass --backup-url")
+	c.undo("deploy/web", "-n", "shop", snapshotOf(t, store)).expect(t, 1, "pass its last revision as --to-revision")
+	keelson(t, "", "history", backups, "deploy/web", "--etcd-prefix=/other").expect(t, 0, "objects were looked for below /other/")
 	command := strings.Fields(history(t, backups, "--endpoints="+store.ClientURL, "deploy/web", since)[0].Undo)
 	keelson(t, "y\n", append(command[1:], "--controllers-stopped")...).expect(t, 0, "Done: replace 1")
 }

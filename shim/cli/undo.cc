@@ -32,6 +32,18 @@ bool operator_agrees() {
   return answer == "y" || answer == "yes";
 }
 
+// Adds what to try if the past lacks the deletion or the revision.
+absl::Status with_remedy(const absl::Status& error, PastSource source, bool has_target) {
+  const bool lacks_deletion = !has_target && absl::IsNotFound(error);
+  const bool is_beyond_reach = absl::IsNotFound(error) || absl::IsOutOfRange(error);
+  std::string remedy;
+  if (source == PastSource::kSnapshot && lacks_deletion)
+    remedy = "; if it was taken before the deletion, pass its last revision as --to-revision";
+  if (source == PastSource::kServer && is_beyond_reach)
+    remedy = "; to go further back, pass --backup-url";
+  return {error.code(), base::error_text(error) + remedy};
+}
+
 class UndoRun {
  public:
   UndoRun(const FlagValues& flags, PastAccess& access, undo::UndoOptions options)
@@ -45,10 +57,14 @@ class UndoRun {
               [this](const std::string& sentence) { tell(sentence); },
               std::bind_front(&BackupAccess::show_progress, &access.backups())}) {}
 
-  absl::Status run() {
-    const absl::Status prepared = job_.prepare();
+  absl::Status prepare() {
+    absl::Status status = job_.prepare();
     access_.backups().progress().end();
-    KEELSON_RETURN_IF_ERROR(prepared);
+    return status;
+  }
+
+  // REQUIRES: prepare() succeeded.
+  absl::Status run() {
     show_plan();
     absl::Status status = carry_out();
     access_.backups().progress().end();
@@ -141,7 +157,7 @@ class UndoRun {
     for (const std::string& key : outcome_.losses)
       tell("warning: " + states.describe(key) + " was deleted again");
     for (const std::string& key : outcome_.relapses)
-      tell("warning: " + states.describe(key) + " is again as it was before the undo");
+      tell("warning: " + states.describe(key) + " was changed back after the undo");
     if (!outcome_.conflicts.empty() || !outcome_.losses.empty() || !outcome_.relapses.empty()) {
       return absl::AbortedError(
           "not all objects have survived; stop the operator or deployment tool that changes them, "
@@ -188,22 +204,17 @@ absl::Status run_undo(const FlagValues& flags) {
   KEELSON_ASSIGN_OR_RETURN(undo::UndoOptions options, parse_undo_flags(flags));
   KEELSON_ASSIGN_OR_RETURN(const PastSource source, choose_past_source(flags));
   options.waits_for_archive = source == PastSource::kBackup;
-  const bool has_target = options.target.revision || options.target.time;
+  const bool has_target = options.has_target();
   PastAccess access;
   KEELSON_RETURN_IF_ERROR(access.open(flags, {.source = source,
                                               .server = EndpointUse::kOverwrite,
                                               .timeline_of = options.target,
                                               .server_prefix = options.root,
                                               .reads_again = true}));
-  const absl::Status status = UndoRun(flags, access, std::move(options)).run();
-  if (source == PastSource::kSnapshot && !has_target && absl::IsNotFound(status)) {
-    return {status.code(), base::error_text(status) +
-                               "; if it was taken before the deletion, pass its last revision as "
-                               "--to-revision"};
-  }
-  const bool is_beyond_reach = absl::IsNotFound(status) || absl::IsOutOfRange(status);
-  if (source != PastSource::kServer || !is_beyond_reach) return status;
-  return {status.code(), base::error_text(status) + "; to go further back, pass --backup-url"};
+  UndoRun run(flags, access, std::move(options));
+  if (const absl::Status prepared = run.prepare(); !prepared.ok())
+    return with_remedy(prepared, source, has_target);
+  return run.run();
 }
 
 }  // namespace keelson::cli

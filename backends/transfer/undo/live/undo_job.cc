@@ -86,7 +86,7 @@ absl::StatusOr<std::vector<Span>> UndoJob::await_archive() {
 
 absl::StatusOr<backup::Target> UndoJob::choose_target() {
   KEELSON_ASSIGN_OR_RETURN(const std::vector<Span> spans, await_archive());
-  if (options_.target.revision || options_.target.time) return options_.target;
+  if (options_.has_target()) return options_.target;
   const auto is_in_named_namespace = [&](const ObjectName& name) {
     return !name.is_namespace() && std::ranges::any_of(options_.names, [&](const auto& other) {
       return other.is_namespace() && other.name == name.name_space;
@@ -212,9 +212,8 @@ absl::Status UndoJob::prepare() {
   }
   if (reads_all_namespaces(request_, options_.root))
     KEELSON_RETURN_IF_ERROR(read_states(target, planned_keys()));
-  const bool has_target = options_.target.revision || options_.target.time;
-  request_.mistake = has_target ? Mistake::kChange : Mistake::kDeletion;
-  if (!has_target) KEELSON_RETURN_IF_ERROR(include_unfinished_deletions());
+  request_.mistake = options_.has_target() ? Mistake::kChange : Mistake::kDeletion;
+  if (!options_.has_target()) KEELSON_RETURN_IF_ERROR(include_unfinished_deletions());
   KEELSON_RETURN_IF_ERROR(
       mark_retired_keys(with_.server, with_.values, options_.root, live_, past_));
   plan_ = plan_undo(states(), request_);

@@ -22,6 +22,8 @@ struct UndoOptions {
   bool waits_for_archive = false;  // the past is a backup that the server is writing
   bool controllers_stopped = false;
   base::Duration check_time{0};  // how long the controllers run before the objects are checked
+
+  bool has_target() const { return target.revision || target.time; }
 };
 
 // The references outlive the job.

@@ -15,9 +15,28 @@ using kubernetes::Object;
 using kubernetes::ObjectKey;
 
 constexpr char kPassApiServerKeys[] = "pass its --encryption-provider-config";
+constexpr std::string_view kStatefulSets = "statefulsets";
 
 Finding found(Hazard hazard, std::string_view key, std::string reason) {
   return {hazard, std::string(key), std::move(reason)};
+}
+
+Finding unreadable(std::string_view key, const std::string& risk) {
+  return found(Hazard::kUnreadable, key,
+               risk + ", but kube-apiserver has encrypted it; " + kPassApiServerKeys);
+}
+
+// Of the pods that the StatefulSet has, or would adopt.
+std::vector<int64_t> pod_ordinals(const Entries& entries, const ObjectKey& set) {
+  const std::string prefix =
+      ObjectKey{set.root, kubernetes::kPods, set.name_space, set.name}.key() + "-";
+  std::vector<int64_t> out;
+  for (auto pod = entries.lower_bound(prefix);
+       pod != entries.end() && pod->first.starts_with(prefix); ++pod) {
+    int64_t ordinal = 0;
+    if (absl::SimpleAtoi(pod->first.substr(prefix.size()), &ordinal)) out.push_back(ordinal);
+  }
+  return out;
 }
 
 // "" unless the object is a claim or a volume, and bound.
@@ -93,16 +112,12 @@ std::optional<Finding> Checks::check_own_replacement(std::string_view key) const
   if (!object || live.is_plain_data()) return std::nullopt;
   if (past.object != nullptr && live.object != nullptr)
     return check_version(key, *past.object, *live.object);
-  const std::string cause =
-      std::string(", but kube-apiserver has encrypted it; ") + kPassApiServerKeys;
   if (compare_identity(past, live) != Identity::kSame)
-    return found(Hazard::kUnreadable, key, "it may have been created again" + cause);
+    return unreadable(key, "it may have been created again");
   if (object->directory == kubernetes::kClaims || object->directory == kubernetes::kVolumes)
-    return found(Hazard::kUnreadable, key, "its volume may be in use" + cause);
+    return unreadable(key, "its volume may be in use");
   if (object->directory == kubernetes::kDefinitions)
-    return found(Hazard::kUnreadable, key, "it may have stored a newer version since" + cause);
-  if (object->directory == "statefulsets")
-    return found(Hazard::kUnreadable, key, "it may scale down and delete claims" + cause);
+    return unreadable(key, "it may have stored a newer version since");
   return std::nullopt;
 }
 
@@ -110,11 +125,7 @@ std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
   const Entry& live = *find_entry(states_.live, key);
   const std::optional<ObjectKey> object = states_.parse(key);
   if (!object || live.is_plain_data()) return std::nullopt;
-  if (live.is_opaque()) {
-    return found(Hazard::kUnreadable, key,
-                 std::string("it may have a finalizer, but kube-apiserver has encrypted it; ") +
-                     kPassApiServerKeys);
-  }
+  if (live.is_opaque()) return unreadable(key, "it may have a finalizer");
   const std::string use = describe_use(*live.object);
   if (!live.object->finalizers.empty()) {
     return found(Hazard::kFinalizer, key,
@@ -138,6 +149,11 @@ bool Checks::is_worth_keeping(std::string_view dependent) const {
               *past = find_entry(states_.past, dependent);
   return !describe_use(*live.object).empty() || !live.object->finalizers.empty() ||
          states_.parse(dependent)->is_container() || past != nullptr;
+}
+
+// An object that did not exist then can only be named to have it deleted.
+bool Checks::is_named_for_deletion(std::string_view key) const {
+  return named_.contains(key) && !states_.past.contains(key);
 }
 
 std::vector<std::string_view> Checks::all_dependents(std::string_view key) const {
@@ -172,8 +188,7 @@ bool Checks::protect_unwritten_dependents(const Plan& plan) {
     const bool ends_object = past == nullptr || compare_identity(*past, *live) != Identity::kSame;
     if (!ends_object) continue;
     for (const std::string_view dependent : all_dependents(step.key)) {
-      // One that did not exist then can only be named to have it deleted.
-      const bool is_wanted_back = named_.contains(dependent) && states_.past.contains(dependent);
+      const bool is_wanted_back = named_.contains(dependent) && !is_named_for_deletion(dependent);
       if (is_wanted_back && !is_written(dependent)) unwritten_dependents_.insert(dependent);
     }
   }
@@ -252,25 +267,26 @@ std::optional<Finding> Checks::check_addresses(std::string_view key) const {
 
 // The controller acts on the pods that are too many, and finds their claims by name.
 std::optional<Finding> Checks::check_scale_down(std::string_view key) const {
-  const Entry& past = *find_entry(states_.past, key);
   const std::optional<ObjectKey> set = states_.parse(key);
-  if (!set || past.object == nullptr || !past.object->scaling) return std::nullopt;
-  const auto key_of = [&](std::string_view directory, const std::string& name) {
-    return ObjectKey{set->root, directory, set->name_space, name}.key();
-  };
-  const std::string pod_prefix = key_of(kubernetes::kPods, std::string(set->name) + "-");
-  for (auto pod = states_.live.lower_bound(pod_prefix);
-       pod != states_.live.end() && pod->first.starts_with(pod_prefix); ++pod) {
-    int64_t ordinal = 0;
-    const bool is_of_the_set = absl::SimpleAtoi(pod->first.substr(pod_prefix.size()), &ordinal);
-    if (!is_of_the_set || past.object->scaling->keeps(ordinal)) continue;
-    for (const std::string& name : past.object->scaling->claim_templates) {
-      const std::string claim = key_of(
-          kubernetes::kClaims, absl::StrCat(name, "-", std::string(set->name), "-", ordinal));
-      if (!states_.live.contains(claim) || named_.contains(claim)) continue;
+  if (!set || set->directory != kStatefulSets) return std::nullopt;
+  const Entry& past = *find_entry(states_.past, key);
+  const std::vector<int64_t> ordinals = pod_ordinals(states_.live, *set);
+  if (past.is_opaque() && !ordinals.empty())
+    return unreadable(key, "it may scale down and delete claims");
+  if (past.object == nullptr || !past.object->scaling) return std::nullopt;
+  for (const int64_t ordinal : ordinals) {
+    if (past.object->scaling->keeps(ordinal)) continue;
+    for (const std::string& claim_template : past.object->scaling->claim_templates) {
+      const std::string name =
+          absl::StrCat(claim_template, "-", std::string(set->name), "-", ordinal);
+      const std::string claim =
+          ObjectKey{set->root, kubernetes::kClaims, set->name_space, name}.key();
+      const bool will_exist = states_.live.contains(claim) || is_written(claim);
+      if (!will_exist || is_named_for_deletion(claim)) continue;
       return found(
           Hazard::kDependentInUse, key,
-          "it would scale down and delete " + states_.describe(claim) + ", which is not named");
+          "it would scale down and delete " + states_.describe(claim) +
+              (states_.past.contains(claim) ? ", which existed then" : ", which is not named"));
     }
   }
   return std::nullopt;

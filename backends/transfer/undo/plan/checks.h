@@ -32,8 +32,6 @@ class Checks {
   // Whether kube-apiserver would fail to decrypt the past value, and whether that is unknown.
   std::optional<Finding> check_api_server_key(std::string_view key) const;
   std::optional<Finding> check_unconfirmed_key(std::string_view key) const;
-  // Whether the past StatefulSet has fewer replicas, and would delete the claims of the others.
-  std::optional<Finding> check_scale_down(std::string_view key) const;
 
   // The following checks are about the state after the writes so far, which this records. Call it
   // in the order of order.h.
@@ -52,6 +50,8 @@ class Checks {
   bool changes_owners(std::string_view key) const;
   // Whether the garbage collector would delete it, because none of its owners exists.
   std::optional<Finding> check_owners(std::string_view key) const;
+  // Whether the past StatefulSet has fewer replicas, and would delete the claims of the others.
+  std::optional<Finding> check_scale_down(std::string_view key) const;
   // Whether the past volume would be erased, or be a second one for its disk.
   std::optional<Finding> check_volume(std::string_view key) const;
   // Whether the past claim would lack its volume. Call it after all writes are recorded.
@@ -73,6 +73,7 @@ class Checks {
   // For a write that ends the live object.
   std::optional<Finding> check_dependents(std::string_view key) const;
   bool is_worth_keeping(std::string_view dependent) const;
+  bool is_named_for_deletion(std::string_view key) const;
   // Another live object of the same cluster that has this address or disk; "" if there is none.
   std::string_view other_user(std::string_view key, const std::string& resource) const;
 

@@ -76,8 +76,10 @@ class UndoPlanner {
     return Finding{Hazard::kNotConfirmed, step.key, "it changed after the plan was shown"};
   }
 
-  void add_candidate(const std::string& key, Action action) {
-    candidates_.push_back({key, action});
+  bool is_live_with_its_uid(std::string_view key) const {
+    const Entry* live = find_entry(states_.live, key);
+    return live != nullptr &&
+           compare_identity(*find_entry(states_.past, key), *live) == Identity::kSame;
   }
 
   // A Job that is named may have been started by hand, and no controller would start it again.
@@ -108,12 +110,11 @@ class UndoPlanner {
 
   // Its value at that point would only end in the same deletion.
   void report_earlier_deletion(const std::string& key, const Entry* live) {
-    const bool is_back = live != nullptr && !live->is_terminating() &&
-                         compare_identity(states_.past.at(key), *live) == Identity::kSame;
+    const bool is_back = is_live_with_its_uid(key) && !live->is_terminating();
     const bool is_missed = !is_back && derivation(states_.past, key) == Derivation::kNone;
     if (!is_named(key) && !is_missed) return;
     const std::string remedy = request_.mistake == Mistake::kDeletion
-                                   ? "to have it back, undo it alone before this"
+                                   ? "to have it back, first run undo with its name alone"
                                    : "go further back";
     plan_.leave_out({Hazard::kTerminating, key, "it was being deleted then; " + remedy});
   }
@@ -138,7 +139,7 @@ class UndoPlanner {
     // Its disk went with it. The claim's check reports that.
     const bool was_erased = past.object != nullptr && past.object->binding &&
                             past.object->binding->erased_when_released;
-    if (!was_erased || is_named(key)) add_candidate(key, Action::kCreate);
+    if (!was_erased || is_named(key)) candidates_.push_back({key, Action::kCreate});
   }
 
   void consider_created_again(const std::string& key) {
@@ -148,15 +149,14 @@ class UndoPlanner {
       // Naming it asks for its objects. Its old UID would gain nothing.
       plan_.warn(Finding{Hazard::kAnotherObject, key, "it was created again, and stays as it is"});
     } else if (!refuses(check_new_object(key))) {
-      add_candidate(key, Action::kReplace);
+      candidates_.push_back({key, Action::kReplace});
     }
   }
 
   std::optional<Finding> check_new_object(const std::string& key) const {
     const auto was_brought_back = [&](std::string_view owner) {
-      const Entry &past = *find_entry(states_.past, owner), *live = find_entry(states_.live, owner);
-      return live != nullptr && live->create != past.create &&
-             compare_identity(past, *live) == Identity::kSame;
+      return is_live_with_its_uid(owner) &&
+             find_entry(states_.live, owner)->create != find_entry(states_.past, owner)->create;
     };
     std::optional<Finding> finding = checks_.check_replacement(key);
     if (finding && finding->hazard == Hazard::kAnotherObject &&
@@ -175,7 +175,7 @@ class UndoPlanner {
     const bool is_being_erased =
         live.binding && live.binding->released && live.binding->erased_when_released;
     if (!is_being_erased && !refuses(checks_.check_replacement(key)))
-      add_candidate(key, Action::kRevive);
+      candidates_.push_back({key, Action::kRevive});
   }
 
   void consider_changed(const std::string& key, const Entry& live) {
@@ -194,13 +194,12 @@ class UndoPlanner {
     const bool has_finalizer = live.object != nullptr && !live.object->finalizers.empty();
     if (!finding && has_finalizer && !is_named(key))
       finding = {Hazard::kFinalizer, key, "it has the finalizer " + live.object->finalizers[0]};
-    if (!refuses(std::move(finding))) add_candidate(key, Action::kReplace);
+    if (!refuses(std::move(finding))) candidates_.push_back({key, Action::kReplace});
   }
 
   bool namespace_is_the_same(const ObjectKey& object) const {
-    const Entry* past = find_entry(states_.past, object.namespace_key());
-    const Entry* live = find_entry(states_.live, object.namespace_key());
-    return past != nullptr && live != nullptr && compare_identity(*past, *live) == Identity::kSame;
+    const std::string key = object.namespace_key();
+    return states_.past.contains(key) && is_live_with_its_uid(key);
   }
 
   void consider_removal(const std::string& key) {
@@ -222,7 +221,7 @@ class UndoPlanner {
     if (refuses(checks_.check_removal(key)) || refuses(check_confirmed({key, Action::kRemove})))
       return;
     checks_.will_remove(key);
-    add_candidate(key, Action::kRemove);
+    candidates_.push_back({key, Action::kRemove});
   }
 
   // For an object that is missing or differs, given the writes so far.

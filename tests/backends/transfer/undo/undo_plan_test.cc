@@ -315,6 +315,28 @@ TEST_F(UndoPlanTest, AStatefulSetIsNotScaledDownOntoItsClaims) {
       IsEmpty());
 }
 
+TEST_F(UndoPlanTest, AClaimThatIsNamedToComeBackIsNotScaledAway) {
+  const Stored second = claim("shop/data-db-1", "b"), pod("Pod", "pods/shop/db-1");
+  const auto is_refused = ::testing::Contains("dependent_in_use leaves out statefulsets/shop/db");
+  past_ = entries_of({shop_, pruning_set(1), second});
+  live_ = entries_of({shop_, pruning_set(2), second.with("/metadata/labels/a", "b"), pod});
+  EXPECT_THAT(findings_of(undo({pruning_set(1), second}, Mistake::kChange)), is_refused);
+  live_ = entries_of({shop_, pruning_set(2), pod});
+  EXPECT_THAT(findings_of(undo({shop_}, Mistake::kChange)), is_refused);
+}
+
+TEST_F(UndoPlanTest, AnEncryptedStatefulSetMayScaleDownThePodsThatItAdopts) {
+  const std::string set = pruning_set(1).key();
+  past_ = live_ = entries_of({shop_});
+  past_[set] = entry_of(set, "k8s:enc:aescbc:v1:key:...");
+  EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)),
+              ElementsAre("create statefulsets/shop/db"));
+  const Stored orphan = Stored("Pod", "pods/shop/db-1").with("/spec/nodeName", "n1");
+  live_ = entries_of({shop_, orphan});
+  EXPECT_THAT(findings_of(undo({shop_}, Mistake::kChange)),
+              ::testing::Contains("unreadable leaves out statefulsets/shop/db"));
+}
+
 TEST_F(UndoPlanTest, TheSettingsOfTheDefaultServiceAccountAreNotLeftToItsController) {
   const Stored plain("ServiceAccount", "serviceaccounts/shop/default");
   const Stored pulling = plain.with("/imagePullSecrets/0/name", "registry");
@@ -382,6 +404,9 @@ TEST_F(UndoPlanTest, AServiceThatThePlanDeletesGivesUpItsNodePort) {
   live_ = entries_of({shop_, service("renamed")});
   EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)),
               ElementsAre("create services/specs/shop/web", "delete services/specs/shop/renamed"));
+  live_ = entries_of({shop_, service("web"), service("renamed")});  // the command has died
+  EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)),
+              ElementsAre("delete services/specs/shop/renamed"));
   live_ = entries_of({shop_, service("renamed").finalizer("balancer")});
   EXPECT_THAT(steps_of(undo({shop_}, Mistake::kChange)), IsEmpty());
 }
