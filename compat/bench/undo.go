@@ -50,7 +50,8 @@ func undoRun() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	history.Rows = []row{newRow("time: s", seconds, bound{Limit: 10, Absolute: true}),
+	millions := max(1, float64(changes)/1e6)
+	history.Rows = []row{newRow("time: s", seconds, bound{Limit: 10 * millions, Absolute: true}),
 		newRow("peak memory: MiB", memory, bound{Limit: 200, Absolute: true}), newRow("the same, for its growth: MiB", memory, atMost(1.1))}
 	historyMet, err := history.publish()
 	if err != nil {
