@@ -11,6 +11,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   keelson::tests::MemoryFile file;
   file.bytes = keelson::fuzz::with_valid_meta({reinterpret_cast<const char*>(data), size});
+  (void)keelson::bbolt::Reader::newest_stamp(file);
   const auto reader = keelson::bbolt::Reader::open(file);
   if (!reader.ok()) return 0;
   for (const std::string& bucket : (*reader)->buckets()) {
@@ -19,5 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   (*reader)->check().IgnoreError();
   (void)(*reader)->bulk_written();
+  // With the name of no bucket, it reads the leaves of all.
+  if ((*reader)->page_size() == keelson::bbolt::kPageSize)
+    (*reader)->load_state("", {}).IgnoreError();
   return 0;
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/config/configuration.h"
@@ -61,7 +62,14 @@ void value(std::string_view bytes) {
   }();
   std::optional<KubeHeader> header = parse_kube_header(bytes);
   std::string out;
-  if (header) (void)decrypt_kube_value(keys, kKey, bytes, *header, out);
+  if (!header) return;
+  if (decrypt_kube_value(keys, kKey, bytes, *header, out) != KubeDecryptResult::kDecrypted) return;
+
+  const std::optional<std::string> encrypted = encrypt_kube_value(keys, kKey, bytes, out);
+  KEELSON_CHECK(encrypted.has_value(), "the key that decrypts a value encrypts its successor");
+  std::string again;
+  const KubeDecryptResult result = decrypt_kube_value(keys, kKey, *encrypted, *header, again);
+  KEELSON_CHECK(result == KubeDecryptResult::kDecrypted && again == out, "nothing is changed");
 }
 
 void resource(std::string_view text) {

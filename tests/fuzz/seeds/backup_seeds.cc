@@ -42,6 +42,8 @@ void backup_seeds(const Sink& sink) {
   if (backup::write_head(store, "t", head).ok()) sink("fuzz_backup", store.bytes);
   if (backup::write_manifest(store, "m", {100, "ab", {{"k1", "k2"}}, "cd"}).ok())
     sink("fuzz_backup", store.bytes);
+  if (backup::write_missing_writes(store, "t", {{"other", 3, name.time, 1, name.time}}).ok())
+    sink("fuzz_backup", store.bytes);
 }
 
 }  // namespace keelson::fuzz
