@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "backends/native/database/checkpoint_file.h"
+#include "backends/transfer/backup/format/documents.h"
 #include "backends/transfer/backup/format/segment.h"
 #include "backends/transfer/migrate/parts.h"
 
