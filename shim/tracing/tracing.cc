@@ -13,6 +13,7 @@
 #include "shim/client/client_target.h"
 #include "shim/tracing/exporter.h"
 #include "shim/tracing/operations.h"
+#include "shim/transport/forwarding_call.h"
 
 namespace keelson::tracing {
 
@@ -81,38 +82,22 @@ class Tracer {
 };
 
 // A sampled call, whose spans end with it.
-class TracedCall final : public transport::Call {
+class TracedCall final : public transport::ForwardingCall {
  public:
   TracedCall(Tracer& tracer, const transport::Method& method, CallPtr call, Span span)
-      : tracer_(tracer),
+      : ForwardingCall(std::move(call)),
+        tracer_(tracer),
         method_(method),
-        call_(std::move(call)),
         wall_offset_(span.start.since_epoch - tracer.clock().now().since_start),
         span_(std::move(span)) {}
 
-  const transport::Metadata& metadata() const override { return call_->metadata(); }
-  const transport::Peer& peer() const override { return call_->peer(); }
-  std::optional<base::MonotonicTime> deadline() const override { return call_->deadline(); }
-  std::string_view header(std::string_view name) const override { return call_->header(name); }
-  void add_initial_metadata(std::string name, std::string value) override {
-    call_->add_initial_metadata(std::move(name), std::move(value));
-  }
-  void add_trailing_metadata(std::string name, std::string value) override {
-    call_->add_trailing_metadata(std::move(name), std::move(value));
-  }
-  void send(base::Payload message) override { call_->send(std::move(message)); }
-  bool begin_parts(size_t size, const std::function<void()>& on_writable) override {
-    return call_->begin_parts(size, on_writable);
-  }
-  size_t queued_bytes() const override { return call_->queued_bytes(); }
-  bool cancelled() const override { return call_->cancelled(); }
   void finish(transport::Status status) override {
     end_spans(cancelled() ? cancellation() : status);
-    call_->finish(std::move(status));
+    inner().finish(std::move(status));
   }
   void answer(base::Payload message) override {
     end_spans(cancelled() ? cancellation() : transport::Status());
-    call_->answer(std::move(message));
+    inner().answer(std::move(message));
   }
 
   void on_request(std::string_view message) {
@@ -151,7 +136,6 @@ class TracedCall final : public transport::Call {
 
   Tracer& tracer_;
   const transport::Method& method_;
-  const CallPtr call_;
   const base::Duration wall_offset_;
   base::Mutex mutex_;
   std::optional<Span> span_ ABSL_GUARDED_BY(mutex_);  // until it has ended
