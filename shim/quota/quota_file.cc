@@ -11,30 +11,26 @@
 #include "absl/strings/str_cat.h"
 #include "api/base/size_text.h"
 #include "api/base/status.h"
-#include "api/base/utf8.h"
-#include "shim/config/yaml_text.h"
+#include "shim/config/yaml_rules.h"
 
 namespace keelson::quota {
 namespace {
 
+using config::invalid_at;
+
 constexpr double kMaxLimit = 0x1p53;
 
-absl::Status invalid(const YAML::Mark& mark, const std::string& problem) {
-  const std::string line = mark.is_null() ? "" : absl::StrCat("line ", mark.line + 1, ": ");
-  return absl::InvalidArgumentError(line + base::printable(problem));
-}
-
 absl::Status read_pattern(const YAML::Mark& mark, std::string text, std::string& out) {
-  if (text.empty()) return invalid(mark, "prefix must be a text such as /registry/{resource}/");
+  if (text.empty()) return invalid_at(mark, "prefix must be a text such as /registry/{resource}/");
   for (std::string_view rest = text; !rest.empty();) {
     const std::string_view directory = rest.substr(0, std::min(rest.find('/'), rest.size()) + 1);
     rest.remove_prefix(directory.size());
     if (directory == kAnyDirectory || directory == kAnyResource) continue;
     // "/registry/pods/*" may mean all Pods or each namespace, so the slash is not added.
     if (directory.find_first_of("*{}") != std::string_view::npos) {
-      return invalid(mark, "in the prefix " + text +
-                               ", a wildcard must be a whole directory with its slash: */ or "
-                               "{resource}/; a prefix covers all keys below it without one");
+      return invalid_at(mark, "in the prefix " + text +
+                                  ", a wildcard must be a whole directory with its slash: */ or "
+                                  "{resource}/; a prefix covers all keys below it without one");
     }
   }
   out = std::move(text);
@@ -49,7 +45,7 @@ absl::Status read_field(const YAML::Node& key, const std::string& text, Rule& ru
     limit = text == "unlimited" && name != "burst" ? kUnlimited : value;
     // Keelson's flags take 0 for "no limit", and here it would reject every write.
     if (limit != value || (value > 0 && value <= kMaxLimit)) return absl::OkStatus();
-    return invalid(key.Mark(), absl::StrCat(name, " is \"", text, "\"; expected ", expected));
+    return invalid_at(key.Mark(), absl::StrCat(name, " is \"", text, "\"; expected ", expected));
   };
   std::optional<double> whole, decimal;
   if (uint64_t parsed = 0; absl::SimpleAtoi(text, &parsed)) whole = parsed;
@@ -62,28 +58,29 @@ absl::Status read_field(const YAML::Node& key, const std::string& text, Rule& ru
   if (name == "writes-per-second")
     return set(rule.writes_per_second, decimal, "a number above 0, or unlimited");
   if (name == "burst") return set(rule.burst, whole, "a whole number above 0");
-  return invalid(key.Mark(), "unknown field \"" + name +
-                                 "\"; expected prefix, bytes, keys, writes-per-second, burst or "
-                                 "bytes-per-second");
+  return invalid_at(key.Mark(), "unknown field \"" + name +
+                                    "\"; expected prefix, bytes, keys, writes-per-second, burst or "
+                                    "bytes-per-second");
 }
 
 absl::StatusOr<Rule> read_rule(const YAML::Node& node) {
-  if (!node.IsMap()) return invalid(node.Mark(), "expected a rule that starts with \"- prefix: \"");
+  if (!node.IsMap())
+    return invalid_at(node.Mark(), "expected a rule that starts with \"- prefix: \"");
   Rule rule;
   std::set<std::string> seen;
   for (const auto& field : node) {
     if (!seen.insert(field.first.Scalar()).second) {
-      return invalid(field.first.Mark(),
-                     field.first.Scalar() + " is given twice; each rule starts with a hyphen");
+      return invalid_at(field.first.Mark(),
+                        field.first.Scalar() + " is given twice; each rule starts with a hyphen");
     }
     KEELSON_RETURN_IF_ERROR(read_field(field.first, field.second.Scalar(), rule));
   }
-  if (rule.pattern.empty()) return invalid(node.Mark(), "the rule has no prefix");
+  if (rule.pattern.empty()) return invalid_at(node.Mark(), "the rule has no prefix");
   if (rule.burst && rule.writes_per_second.value_or(kUnlimited) == kUnlimited)
-    return invalid(node.Mark(), "burst needs a number for writes-per-second in the same rule");
+    return invalid_at(node.Mark(), "burst needs a number for writes-per-second in the same rule");
   if (!rule.bytes && !rule.keys && !rule.writes_per_second && !rule.bytes_per_second) {
-    return invalid(node.Mark(),
-                   "the rule sets none of bytes, keys, writes-per-second and bytes-per-second");
+    return invalid_at(node.Mark(),
+                      "the rule sets none of bytes, keys, writes-per-second and bytes-per-second");
   }
   return rule;
 }
@@ -99,7 +96,7 @@ absl::StatusOr<Rules> read_rules(const YAML::Node& root) {
   for (const auto& node : root["quotas"]) {
     KEELSON_ASSIGN_OR_RETURN(Rule rule, read_rule(node));
     if (!seen.insert(rule.pattern).second)
-      return invalid(node.Mark(), "the prefix " + rule.pattern + " has a rule already");
+      return invalid_at(node.Mark(), "the prefix " + rule.pattern + " has a rule already");
     list.push_back(std::move(rule));
   }
   Rules rules(std::move(list));
@@ -107,8 +104,8 @@ absl::StatusOr<Rules> read_rules(const YAML::Node& root) {
     const std::string prefix = node["prefix"].Scalar();
     const auto others = rules.rules_of(prefix + "/");
     if (prefix.ends_with('/') || others.empty()) continue;
-    return invalid(node.Mark(), "the prefix " + prefix + " must end with a slash to override " +
-                                    rules.all()[others[0]].pattern);
+    return invalid_at(node.Mark(), "the prefix " + prefix + " must end with a slash to override " +
+                                       rules.all()[others[0]].pattern);
   }
   return rules;
 }
@@ -116,16 +113,8 @@ absl::StatusOr<Rules> read_rules(const YAML::Node& root) {
 }  // namespace
 
 absl::StatusOr<Rules> parse_quota_file(const std::string& text) {
-  KEELSON_ASSIGN_OR_RETURN(const std::string yaml, config::normalize_yaml(text));
-  try {
-    const YAML::Node root = YAML::Load(yaml);
-    if (config::has_more_documents(yaml))
-      return absl::InvalidArgumentError("expected one YAML document; remove the --- between them");
-    return read_rules(root);
-  } catch (const YAML::Exception& error) {
-    return invalid(error.mark, "invalid YAML (" + error.msg +
-                                   "); indent with spaces, and put quotes around the prefixes");
-  }
+  return config::parse_yaml_rules(text, "indent with spaces, and put quotes around the prefixes",
+                                  read_rules);
 }
 
 }  // namespace keelson::quota

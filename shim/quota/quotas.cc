@@ -13,32 +13,18 @@ namespace {
 
 constexpr base::Duration kPollInterval = std::chrono::milliseconds(500);
 constexpr uint64_t kPollsPerCleanup = 20;
-constexpr size_t kMaxFileBytes = size_t{16} << 20;
-
-absl::StatusOr<std::string> read_text(base::FileSystem& files, const std::string& path) {
-  base::FileInfo info;
-  KEELSON_RETURN_IF_ERROR(files.stat(path, info).status());
-  if (info.kind != base::FileInfo::Kind::kFile || info.size > kMaxFileBytes)
-    return absl::InvalidArgumentError("expected a regular file of at most 16 MiB");
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
-  std::string text;
-  KEELSON_RETURN_IF_ERROR(file->read_at(0, info.size, text).status());
-  return text;
-}
 
 }  // namespace
 
 Quotas::Quotas(Options options, const base::Runtime& runtime)
-    : file_(std::move(options.file)),
+    : file_(runtime.files, std::move(options.file)),
       metrics_by_rule_(options.metrics_by_rule),
       runtime_(runtime),
       ledger_(std::make_shared<Ledger>(rules_)) {}
 
 absl::Status Quotas::load() {
   if (!enabled()) return absl::OkStatus();
-  KEELSON_RETURN_IF_ERROR(
-      base::with_context("--quota-config " + file_, use(read_text(runtime_.files, file_))));
+  KEELSON_RETURN_IF_ERROR(base::with_context("--quota-config " + file_.path(), use(file_.read())));
   const auto for_metrics = [this] {
     model::QuotaStatus out = status(metrics_by_rule_ ? 0 : kMaxPrefixesWithMetrics);
     if (metrics_by_rule_) out.usage = ledger()->usage_by_rule(runtime_.clock.now());
@@ -49,7 +35,6 @@ absl::Status Quotas::load() {
 }
 
 absl::Status Quotas::use(const absl::StatusOr<std::string>& text) {
-  used_text_ = text;
   KEELSON_RETURN_IF_ERROR(text.status());
   KEELSON_ASSIGN_OR_RETURN(rules_, parse_quota_file(*text));
   warned_of_unused_ = warned_of_labels_ = false;
@@ -90,7 +75,7 @@ void Quotas::warn_about_rules(model::Store& store) {
     KEELSON_LOG(runtime_.logger, kWarn,
                 "/metrics needs no login, and names each namespace that a quota with */ matches; "
                 "set --quota-metrics-by-rule to hide them",
-                {"file", file_});
+                {"file", file_.path()});
   }
   if (const base::Lock lock(mutex_); stale_) return;
   if (warned_of_unused_ || store.status().keys < kMinKeysToJudge) return;
@@ -99,17 +84,16 @@ void Quotas::warn_about_rules(model::Store& store) {
   if (unused.empty()) return;
   KEELSON_LOG(runtime_.logger, kWarn,
               "these quota rules match no key; compare them with the output of keelson inspect",
-              {"file", file_}, {"rules", unused});
+              {"file", file_.path()}, {"rules", unused});
 }
 
 void Quotas::reload() {
-  const absl::StatusOr<std::string> text = read_text(runtime_.files, file_);
-  // The first half of a file that is being written may be valid, so two readings must agree.
-  if (std::exchange(last_text_, text) != text || text == used_text_) return;
-  const std::string error = base::error_text(use(text));
+  const auto text = file_.poll();
+  if (!text) return;
+  const std::string error = base::error_text(use(*text));
   if (!error.empty()) {
     KEELSON_LOG(runtime_.logger, kWarn, "rejected the quota file; the previous limits still apply",
-                {"file", file_}, {"error", error});
+                {"file", file_.path()}, {"error", error});
   }
   const base::Lock lock(mutex_);
   error_ = error;
@@ -137,7 +121,7 @@ void Quotas::count_if_stale(backends::StateReader& state) {
   ledger_ = next;
   stale_ = false;
   lock.unlock();
-  KEELSON_LOG(runtime_.logger, kInfo, "enforcing prefix quotas", {"file", file_},
+  KEELSON_LOG(runtime_.logger, kInfo, "enforcing prefix quotas", {"file", file_.path()},
               {"rules", rules_.all().size()});
 }
 
@@ -158,7 +142,7 @@ Ledger::Admission Quotas::admit(std::span<const model::PlannedPut> puts) {
 
 model::QuotaStatus Quotas::status(size_t max_prefixes) const {
   model::QuotaStatus out = ledger()->status(max_prefixes, runtime_.clock.now());
-  out.file = file_;
+  out.file = file_.path();
   const base::Lock lock(mutex_);
   out.error = error_;
   return out;

@@ -17,6 +17,7 @@
 #include "api/model/prefix_quotas.h"
 #include "api/model/store.h"
 #include "backends/contract/state_reader.h"
+#include "shim/config/reloaded_file.h"
 #include "shim/quota/ledger.h"
 
 namespace keelson::quota {
@@ -32,7 +33,7 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   Quotas(Options options, const base::Runtime& runtime);
   ~Quotas() override { stop(); }
 
-  bool enabled() const { return !file_.empty(); }
+  bool enabled() const { return !file_.path().empty(); }
   // Reads the file, and registers metrics that must not be read after this object is destroyed.
   // An error is worded for the operator.
   absl::Status load();
@@ -59,11 +60,10 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   void count_if_stale(backends::StateReader& state);
   std::shared_ptr<Ledger> ledger() const;
 
-  const std::string file_;
+  config::ReloadedFile file_;  // polled by the thread
   const bool metrics_by_rule_;
   const base::Runtime& runtime_;
   // Owned by the thread, once that runs.
-  absl::StatusOr<std::string> used_text_, last_text_;
   Rules rules_{{}};
   bool warned_of_unused_ = false, warned_of_labels_ = false;  // for these rules
 
