@@ -66,6 +66,8 @@ add_subdirectory(shim/quota)
 add_subdirectory(shim/console)
 add_subdirectory(shim/cli)
 add_subdirectory(shim/main)
+add_subdirectory(shim/lab)
+add_subdirectory(shim/lab/program)
 add_subdirectory(shim/static)
 add_subdirectory(deploy)
 

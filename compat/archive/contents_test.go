@@ -21,6 +21,24 @@ func TestMain(m *testing.M) { harness.MainWithMounts(m) }
 
 func TestContents(t *testing.T) { checkContents(t, runtime.GOARCH) }
 
+func TestLabIsASeparateDownload(t *testing.T) {
+	if found, _ := filepath.Glob(filepath.Join(Unpack(t, runtime.GOARCH), "*lab*")); len(found) > 0 {
+		t.Errorf("the release archive has %v", found)
+	}
+	release, unpacked := File(t, runtime.GOARCH), t.TempDir()
+	dir := filepath.Join(filepath.Dir(release), "lab")
+	harness.Execute(t, "env", "--chdir="+dir, "sha256sum", "--check", "SHA256SUMS")
+	file := filepath.Join(dir, strings.Replace(filepath.Base(release), "keelson", "keelson-lab", 1))
+	harness.Execute(t, "tar", "-xzf", file, "--strip-components=1", "-C", unpacked)
+	rules := harness.TempFile(t, "rules.yaml", "rules: [{action: fail-before, operations: write, count: 1}]")
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Binary: filepath.Join(unpacked, "keelson-lab"),
+		Env: []string{"ETCD_FAULT_RULES=" + rules}})
+	if _, err := harness.Connect(t, server).Put(t.Context(), "key", "value"); err == nil {
+		t.Error("the first write has not failed")
+	}
+	putAndGet(t, server)
+}
+
 // TestArm64 needs `./dev archive --arch arm64`. Only the suite arm64 runs it.
 func TestArm64(t *testing.T) {
 	emulator := []string{"qemu-aarch64", "-cpu", "cortex-a72"}

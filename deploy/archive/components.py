@@ -34,7 +34,7 @@ def linked_packages(build: Path, root: Path) -> list[Path]:
             files = (line.split()[5] for line in output("dpkg-deb", "--contents", deb).splitlines() if line[0] == "-")
             owners |= {(root / file).resolve(): name for file in files if file.endswith((".a", ".o"))}
     names = set(COMPILED_IN)
-    trace = (root / "linked").read_text()
+    trace = (root / "keelson_static.linked").read_text()
     for member_of, plain in set(re.findall(r"^\((.+)\).+$|^(.+\.o)$", trace, re.MULTILINE)):
         file = (build / (member_of or plain)).resolve()
         if file in owners:

@@ -3,6 +3,7 @@
 #include <cctype>
 #include <vector>
 
+#include "shim/config/extension_flags.h"
 #include "shim/config/removed_flags.h"
 
 namespace keelson::config {
@@ -461,6 +462,7 @@ std::span<const FlagSpec> flag_table() {
   // Never destroyed, because other threads may still read it during exit.
   static const auto* const kAll = [] {
     auto* all = new std::vector<FlagSpec>(std::begin(kFlags), std::end(kFlags));
+    all->insert(all->end(), extension_flags().begin(), extension_flags().end());
     all->insert(all->end(), removed_flags().begin(), removed_flags().end());
     return all;
   }();

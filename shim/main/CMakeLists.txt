@@ -5,7 +5,7 @@ list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(shim_main STATIC ${sources})
 keelson_own_code(shim_main)
 keelson_cold_code(shim_main)
-set_source_files_properties(make_log.cc make_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(extension.cc make_log.cc make_server.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(shim_main PUBLIC shim_concurrency shim_tracing shim_cli shim_discovery shim_cluster shim_gateway shim_http shim_rpc shim_watch shim_transport shim_config shim_os
                                        raft_peer backends_native backends_memory backends_sqlite backends_postgres
                                        backends_mysql backends_sql backends_migrate backends_migrate_live backends_backup backends_objects

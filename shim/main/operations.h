@@ -1,5 +1,5 @@
-// The components that serve operators: quotas, backups, diagnostics and the console.
-// Main thread only.
+// The components that serve operators: quotas, backups, diagnostics, the console, and the
+// extension of another program. Main thread only.
 #pragma once
 
 #include "api/base/status.h"
@@ -7,6 +7,7 @@
 #include "shim/main/components.h"
 #include "shim/main/console.h"
 #include "shim/main/diagnostics.h"
+#include "shim/main/extension.h"
 #include "shim/rpc/backup_service.h"
 
 namespace keelson::main {
@@ -22,10 +23,12 @@ class Operations {
         console_(components, diagnostics_, backups_) {
     components.sinks.add(quotas_);
     rpc::add_backup_methods(components.methods, components.context, backups_);
+    extension_ = make_extension(components);
   }
 
   // Before the store starts, so that a mistake in the flags does not cost a recovery.
   absl::Status open() {
+    KEELSON_RETURN_IF_ERROR(extension_.status());
     KEELSON_RETURN_IF_ERROR(quotas_.load());
     KEELSON_RETURN_IF_ERROR(backups_.open());
     return console_.listen();
@@ -41,6 +44,7 @@ class Operations {
   void start_backups() { backups_.start(); }
   // Before the store stops. Idempotent.
   void stop() {
+    if (extension_.ok()) (*extension_)->stop();
     console_.stop();
     diagnostics_.stop();
     backups_.stop();
@@ -53,6 +57,7 @@ class Operations {
   Backups backups_;
   Diagnostics diagnostics_;
   Console console_;
+  absl::StatusOr<std::unique_ptr<Extension>> extension_;
 };
 
 }  // namespace keelson::main

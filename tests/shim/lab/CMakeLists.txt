@@ -1,0 +1,1 @@
+keelson_test(shim_lab_test DEPS shim_lab)
