@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"keelson/compat/figures"
 )
 
 // serialTime is the CPU time of the two threads through which every write of a Keelson member passes. It is zero for
@@ -33,7 +35,7 @@ func (r *runner) ceilingNotes() (notes []string) {
 		if log > 0 {
 			notes = append(notes, fmt.Sprintf("%s: a create takes %s µs of the log thread and %s µs of the apply thread, "+
 				"a ceiling of %s per second on any number of cores.",
-				displayName(c.name), number(log*1e6), number(apply*1e6), count(int(1e-3/max(log, apply))*1000)))
+				displayName(c.name), figures.Number(log*1e6), figures.Number(apply*1e6), count(int(1e-3/max(log, apply))*1000)))
 		}
 	}
 	return notes

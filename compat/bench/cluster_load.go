@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"keelson/compat/figures"
 )
 
 func shareOf(s sample) float64 { return s.share }
@@ -46,7 +48,7 @@ func clusterLoad() (bool, error) {
 		return false, err
 	}
 	r.note("Offered for %s: %s renewals and %s pod lifecycles of %d writes per second, a list of %s pods every %s, "+
-		"and a compaction every %s.", k.duration, number(k.renewalRate()), number(k.podRate()), podUpdates+2,
+		"and a compaction every %s.", k.duration, figures.Number(k.renewalRate()), figures.Number(k.podRate()), podUpdates+2,
 		count(k.pods()), listInterval, k.compactionInterval())
 	r.note("Latency counts from when a request was due; one that cannot start within %s is dropped. "+
 		"Watch delay counts from when the write was sent.", queueLimit)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"keelson/compat/figures"
 )
 
 func largeStoreGoals() []goal {
@@ -50,7 +52,7 @@ func largeStore() (bool, error) {
 		r.note("The page cache was kept over the restart; -cold evicts the data files.")
 	}
 	if *memoryLimit > 0 {
-		r.note("Keelson's memory limit was %s MiB.", number(float64(*memoryLimit)/(1<<20)))
+		r.note("Keelson's memory limit was %s MiB.", figures.Number(float64(*memoryLimit)/(1<<20)))
 	}
 	title := fmt.Sprintf("%s objects of %s, each updated once; %s", count(r.size.stored), byteSize(r.shape.valueBytes), r.shape)
 	return r.table("large-store", title).publish()
@@ -85,7 +87,7 @@ func (r *runner) largeStoreRound(t *target) error {
 // measureWithDevice measures a phase. If the block device can be found, it adds the sample "PHASE, device" with the
 // bytes that were written to it.
 func (r *runner) measureWithDevice(p phase, t *target) error {
-	before, noDevice := syncedDeviceStats(t.folder)
+	before, noDevice := figures.SyncedDeviceStats(t.folder)
 	if noDevice != nil {
 		progress("  bytes written are not measured: %v", noDevice)
 		r.note("Bytes written were NOT MEASURED: %v.", noDevice)
@@ -93,12 +95,12 @@ func (r *runner) measureWithDevice(p phase, t *target) error {
 	if err := r.measure(p, []*target{t}); err != nil || noDevice != nil {
 		return err
 	}
-	after, err := syncedDeviceStats(t.folder)
+	after, err := figures.SyncedDeviceStats(t.folder)
 	if err != nil {
 		return err
 	}
-	r.keep(p.name+", device", t.name, sample{written: float64(after.written-before.written) / (1 << 20)})
-	r.note("Bytes written are counted at %s, and include those of any other process.", after.name)
+	r.keep(p.name+", device", t.name, sample{written: float64(after.Written-before.Written) / (1 << 20)})
+	r.note("Bytes written are counted at %s, and include those of any other process.", after.Name)
 	return nil
 }
 

@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"runtime/debug"
 	"strings"
+
+	"keelson/compat/figures"
 )
 
 const usage = `usage: ./dev bench [FLAG...]
@@ -119,7 +121,7 @@ func chooseRuns() ([]run, error) {
 		return nil, err
 	}
 	if *jsonFile != "" {
-		recorded.origin = currentOrigin()
+		recorded.Origin = figures.CurrentOrigin(commandLine())
 	}
 	switch {
 	case runningAll():
@@ -207,6 +209,17 @@ func keelsonFlags() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("--memory-limit-bytes=%d", *memoryLimit)}
+}
+
+// commandLine leaves out the flags that name local paths.
+func commandLine() string {
+	line := "./dev bench"
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name != "json" && f.Name != "dir" {
+			line += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
+		}
+	})
+	return line
 }
 
 // callerPath resolves a path against the directory in which ./dev was called; this program runs in another.

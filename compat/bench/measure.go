@@ -3,6 +3,8 @@ package main
 import (
 	"slices"
 	"time"
+
+	"keelson/compat/figures"
 )
 
 // sample is one phase on one server.
@@ -43,14 +45,14 @@ type meter struct {
 }
 
 func startMeter(pids []int) (*meter, error) {
-	before, err := cpuTime(pids)
+	before, err := figures.CPUTime(pids)
 	return &meter{pids: pids, before: before, serial: readSerialTime(pids[0]), start: time.Now()}, err
 }
 
 // stop ends the phase; `latencies` are those of its calls, in any order.
 func (m *meter) stop(ops int, latencies []time.Duration) (sample, error) {
 	s := sample{ops: float64(ops), seconds: time.Since(m.start).Seconds()}
-	after, err := cpuTime(m.pids)
+	after, err := figures.CPUTime(m.pids)
 	if err != nil {
 		return s, err
 	}
@@ -79,18 +81,6 @@ func quantile(sorted []time.Duration, q float64) float64 {
 		return 0
 	}
 	return sorted[int(q*float64(len(sorted)-1))].Seconds() * 1e3
-}
-
-func median(values []float64) float64 {
-	if len(values) == 0 {
-		return 0
-	}
-	sorted := slices.Sorted(slices.Values(values))
-	middle := len(sorted) / 2
-	if len(sorted)%2 == 1 {
-		return sorted[middle]
-	}
-	return (sorted[middle-1] + sorted[middle]) / 2
 }
 
 func mean(values []float64) float64 {

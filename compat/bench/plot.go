@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"keelson/compat/figures"
 )
 
 // plots draws the tables that have a picture, by their names.
@@ -86,17 +88,17 @@ func ratioPlot(t table) (string, error) {
 	x := func(exponent float64) float64 { return left + (right-left)*(exponent-low)/(high-low) }
 	baseline, ours := displayName(t.Servers[0]), displayName(t.Servers[1])
 	bottom := top + step*float64(len(rows))
-	var c canvas
-	c.text("soft", point{plotMargin, 45},
+	var c figures.Canvas
+	c.Text("soft", figures.PlotMargin, 45,
 		fmt.Sprintf("%[1]s as a ratio to %[2]s, on a logarithmic scale. Left of 1, %[1]s is ahead; right of it, behind.", ours, baseline))
 	for e := low; e <= high; e++ {
-		c.line("grid", point{x(e), top}, point{x(e), bottom})
-		c.text("soft middle", point{x(e), bottom + 16}, fmt.Sprint(math.Pow10(int(e))))
+		c.Line("grid", x(e), top, x(e), bottom)
+		c.Text("soft middle", x(e), bottom+16, fmt.Sprint(math.Pow10(int(e))))
 	}
-	c.line("theirs", point{x(0), top}, point{x(0), bottom})
+	c.Line("theirs", x(0), top, x(0), bottom)
 	columns := func(class string, y float64, cells ...string) {
-		for i, edge := range []float64{610, 680, plotWidth - plotMargin} {
-			c.text(class, point{edge, y}, cells[i])
+		for i, edge := range []float64{610, 680, figures.PlotWidth - figures.PlotMargin} {
+			c.Text(class, edge, y, cells[i])
 		}
 	}
 	columns("soft end", top-4, baseline, ours, "ratio")
@@ -106,13 +108,13 @@ func ratioPlot(t table) (string, error) {
 		if t.behind(r) {
 			class = "behind"
 		}
-		c.text("end", point{left - 8, y + 4}, r.label())
-		c.element(`<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="14"/>`, class, min(end, x(0)), y-7, math.Abs(end-x(0)))
-		columns("end", y+4, number(r.Values[0]), number(r.Values[1]), r.ratioText())
+		c.Text("end", left-8, y+4, r.label())
+		c.Element(`<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="14"/>`, class, min(end, x(0)), y-7, math.Abs(end-x(0)))
+		columns("end", y+4, figures.Number(r.Values[0]), figures.Number(r.Values[1]), r.ratioText())
 		description = append(description, fmt.Sprintf("%s: %s %s, %s %s, ratio %s.",
-			r.label(), baseline, number(r.Values[0]), ours, number(r.Values[1]), r.ratioText()))
+			r.label(), baseline, figures.Number(r.Values[0]), ours, figures.Number(r.Values[1]), r.ratioText()))
 	}
-	return c.image(t.Title, strings.Join(description, " "), bottom+30), nil
+	return c.Image(t.Title, strings.Join(description, " "), bottom+30), nil
 }
 
 // timeAxes places seconds and, on a logarithmic scale, milliseconds.
@@ -121,7 +123,7 @@ type timeAxes struct {
 	low, high float64 // exponents of ten
 }
 
-const axesLeft, axesRight, axesTop, axesBottom = 76.0, plotWidth - 24.0, 96.0, 300.0
+const axesLeft, axesRight, axesTop, axesBottom = 76.0, figures.PlotWidth - 24.0, 96.0, 300.0
 
 func newTimeAxes(lines []timeline) (timeAxes, error) {
 	a := timeAxes{low: math.Inf(1), high: math.Inf(-1)}
@@ -147,18 +149,18 @@ func (a timeAxes) y(milliseconds float64) float64 {
 	return axesBottom - (axesBottom-axesTop)*(math.Log10(milliseconds)-a.low)/(a.high-a.low)
 }
 
-func (a timeAxes) draw(c *canvas) {
+func (a timeAxes) draw(c *figures.Canvas) {
 	for exponent := a.low; exponent <= a.high; exponent++ {
 		value := math.Pow(10, exponent)
-		c.line("grid", point{axesLeft, a.y(value)}, point{axesRight, a.y(value)})
-		c.text("soft end", point{axesLeft - 6, a.y(value) + 4}, number(value)+" ms")
+		c.Line("grid", axesLeft, a.y(value), axesRight, a.y(value))
+		c.Text("soft end", axesLeft-6, a.y(value)+4, figures.Number(value)+" ms")
 	}
 	step := 1
 	for i := 0; a.seconds/step > 10; i++ {
 		step = []int{2, 5, 10}[i%3] * int(math.Pow10(i/3))
 	}
 	for s := 0; s <= a.seconds; s += step {
-		c.text("soft middle", point{a.x(float64(s)), axesBottom + 18}, fmt.Sprintf("%d s", s))
+		c.Text("soft middle", a.x(float64(s)), axesBottom+18, fmt.Sprintf("%d s", s))
 	}
 }
 
@@ -184,13 +186,13 @@ func latencyPlot(t table) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var c canvas
+	var c figures.Canvas
 	const subtitle = "Latency of node lease renewals: p99 of each second, on a logarithmic scale. Lower is better."
-	c.text("soft", point{plotMargin, 45}, subtitle)
+	c.Text("soft", figures.PlotMargin, 45, subtitle)
 	axes.draw(&c)
 	for _, at := range t.Timelines[len(t.Timelines)-1].Compactions {
-		c.line("mark", point{axes.x(at), axesTop}, point{axes.x(at), axesBottom})
-		c.text("soft middle", point{axes.x(at), axesTop - 5}, "compaction")
+		c.Line("mark", axes.x(at), axesTop, axes.x(at), axesBottom)
+		c.Text("soft middle", axes.x(at), axesTop-5, "compaction")
 	}
 	description := subtitle
 	for i, line := range t.Timelines {
@@ -198,7 +200,7 @@ func latencyPlot(t table) (string, error) {
 		if line.Server == "keelson" {
 			class = "ours"
 		}
-		c.element(`<path class="%s" d="%s"/>`, class, axes.path(line.Seconds))
+		c.Element(`<path class="%s" d="%s"/>`, class, axes.path(line.Seconds))
 		var p99s []float64
 		for _, s := range line.Seconds {
 			if s.P99 > 0 {
@@ -206,11 +208,11 @@ func latencyPlot(t table) (string, error) {
 			}
 		}
 		// A latency means little without the load that was served.
-		legend := fmt.Sprintf("%s: served %s %% of the renewals", displayName(line.Server), number(line.Share))
-		x := plotMargin + 320*float64(i)
-		c.line(class, point{x, 64}, point{x + 24, 64})
-		c.text("", point{x + 32, 68}, legend)
-		description += fmt.Sprintf(" %s, with a p99 of %s ms in the median second.", legend, number(median(p99s)))
+		legend := fmt.Sprintf("%s: served %s %% of the renewals", displayName(line.Server), figures.Number(line.Share))
+		x := figures.PlotMargin + 320*float64(i)
+		c.Line(class, x, 64, x+24, 64)
+		c.Text("", x+32, 68, legend)
+		description += fmt.Sprintf(" %s, with a p99 of %s ms in the median second.", legend, figures.Number(figures.Median(p99s)))
 	}
-	return c.image(t.Title, description, axesBottom+32), nil
+	return c.Image(t.Title, description, axesBottom+32), nil
 }

@@ -8,43 +8,16 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"keelson/compat/figures"
 )
 
-// cpuTime is the time that the processes have spent on a processor, including their threads that have ended.
-func cpuTime(pids []int) (time.Duration, error) {
-	var total time.Duration
-	for _, pid := range pids {
-		var spent unix.Timespec
-		clock := int32(^pid<<3 | 2) // as clock_getcpuclockid(3) computes it
-		if err := unix.ClockGettime(clock, &spent); err != nil {
-			return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
-		}
-		total += time.Duration(spent.Nano())
-	}
-	return total, nil
-}
-
-// awaitIdle waits until the processes have each used under 3 % of a core for longer than Keelson's checkpoint
-// interval, or for 30 s. It gives the CPU time that they spent while they were not idle.
+// awaitIdle waits up to 30 s for the work that the processes have deferred, and gives its CPU time.
 func awaitIdle(pids []int) (time.Duration, error) {
-	const step, limit = 200 * time.Millisecond, 30 * time.Second
-	quiet := 3 * time.Second
+	quiet := figures.DeferredWorkInterval
 	if *short {
-		quiet = step
+		quiet = figures.IdleStep
 	}
-	idle := time.Duration(len(pids)) * step * 3 / 100
-	last, err := cpuTime(pids)
-	var busy time.Duration
-	for start, since := time.Now(), time.Now(); err == nil && time.Since(since) < quiet && time.Since(start) < limit; {
-		time.Sleep(step)
-		var now time.Duration
-		if now, err = cpuTime(pids); now-last >= idle {
-			busy, since = busy+now-last, time.Now()
-		}
-		last = now
-	}
-	return busy, err
+	return figures.AwaitIdle(pids, quiet, 30*time.Second)
 }
 
 // memoryMiB gives the resident memory of a process, and the part of it that is not backed by a file.

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"keelson/compat/figures"
 )
 
 // generatedBlock matches the part of a Markdown page that report rewrites, with its markers. NAME in
@@ -130,7 +132,7 @@ func (t table) markdown() string {
 	}
 	text += markdownRow(t.Title, displayName(t.Servers[0]), displayName(t.Servers[1]), "ratio") + "|---|--:|--:|--:|\n"
 	for _, r := range t.Rows {
-		text += markdownRow(r.label(), number(r.Values[0]), number(r.Values[1]), t.ratioCell(r))
+		text += markdownRow(r.label(), figures.Number(r.Values[0]), figures.Number(r.Values[1]), t.ratioCell(r))
 	}
 	text += "\n"
 	notes := slices.DeleteFunc(slices.Clone(t.Notes), func(note string) bool { return strings.HasPrefix(note, pauseNote) })
@@ -150,7 +152,7 @@ func (r results) summary() (string, error) {
 				return "", fmt.Errorf("%s lacks the figure %q, which the README shows", t.Name, figure)
 			}
 			line := t.Rows[i]
-			text += markdownRow(workload, line.label(), t.Servers[0]+": "+number(line.Values[0]), number(line.Values[1]), t.ratioCell(line))
+			text += markdownRow(workload, line.label(), t.Servers[0]+": "+figures.Number(line.Values[0]), figures.Number(line.Values[1]), t.ratioCell(line))
 			workload = ""
 		}
 	}

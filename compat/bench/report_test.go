@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"keelson/compat/figures"
 )
 
 const (
@@ -32,7 +34,7 @@ func exampleResults() results {
 			Rows: []row{newRow("create: per second", [][]float64{{400}, {9000}}, atLeast(5))}}
 	}
 	return results{Started: time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC), Cores: 2,
-		origin: origin{Version: "1.2.3", Commit: "abcdef12", Processor: "Z80", MemoryGiB: 7.8, Command: "./dev bench -run=all"},
+		Origin: figures.Origin{Version: "1.2.3", Commit: "abcdef12", Processor: "Z80", MemoryGiB: 7.8, Command: "./dev bench -run=all"},
 		Tables: []table{r.table("headline", "Three members"), onDatabase("PostgreSQL"), onDatabase("SQLite")}}
 }
 
@@ -102,7 +104,7 @@ func TestReportWritesNothingOnError(t *testing.T) {
 	}
 	for want, change := range map[string]func(*input){
 		"shows kine, which the results lack": func(in *input) { in.Tables = in.Tables[:1] },
-		"the version or the commit":          func(in *input) { in.origin = origin{} },
+		"the version or the commit":          func(in *input) { in.Origin = figures.Origin{} },
 		"does not compare two servers":       func(in *input) { in.Tables[1].Servers = []string{"keelson"} },
 		"lacks the figure":                   func(in *input) { in.Tables[0].Rows = in.Tables[0].Rows[1:] },
 		"lacks the lines <!-- bench:growth":  func(in *input) { in.Tables[2].Name = "growth" },

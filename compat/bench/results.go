@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"runtime"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"keelson/compat/figures"
 )
 
 // results is the file that -json writes and that plot and report read.
@@ -18,7 +18,7 @@ type results struct {
 	Started   time.Time `json:"started"`
 	Cores     int       `json:"cores"`
 	Arguments []string  `json:"arguments"`
-	origin
+	figures.Origin
 	Tables []table `json:"tables"`
 }
 
@@ -78,7 +78,7 @@ func (b bound) String() string {
 		sign = ">="
 	}
 	if b.Absolute {
-		return fmt.Sprintf("value %s %s", sign, number(b.Limit))
+		return fmt.Sprintf("value %s %s", sign, figures.Number(b.Limit))
 	}
 	return fmt.Sprintf("%s %.2f", sign, b.Limit)
 }
@@ -86,7 +86,7 @@ func (b bound) String() string {
 func newRow(figure string, rounds [][]float64, goal bound) row {
 	r := row{Figure: figure, Rounds: rounds, Goal: goal}
 	for _, values := range rounds {
-		r.Values = append(r.Values, median(values))
+		r.Values = append(r.Values, figures.Median(values))
 	}
 	if len(r.Values) == 2 && r.Values[0] > 0 {
 		r.Ratio = new(r.Values[1] / r.Values[0])
@@ -110,7 +110,7 @@ func (r row) higherIsBetter() bool {
 
 // behind tells whether Keelson's value in the row is worse than another store's, as far as the printed digits show.
 func (t table) behind(r row) bool {
-	return t.Name != floorName && len(t.Servers) == 2 && t.Servers[1] == "keelson" && number(r.Values[0]) != number(r.Values[1]) &&
+	return t.Name != floorName && len(t.Servers) == 2 && t.Servers[1] == "keelson" && figures.Number(r.Values[0]) != figures.Number(r.Values[1]) &&
 		(r.Values[1] < r.Values[0]) == r.higherIsBetter()
 }
 
@@ -127,7 +127,7 @@ func (r row) ratioText() string {
 	case *r.Ratio < 10:
 		return fmt.Sprintf("%.2f", *r.Ratio)
 	}
-	return number(*r.Ratio)
+	return figures.Number(*r.Ratio)
 }
 
 // comparison gives the cells for the ratio, the goal and the verdict.
@@ -158,7 +158,7 @@ func (t table) print(to io.Writer) {
 	for _, r := range t.Rows {
 		_, _ = fmt.Fprintf(out, "%s\t", r.Figure)
 		for _, value := range r.Values {
-			_, _ = fmt.Fprintf(out, "%s\t", number(value))
+			_, _ = fmt.Fprintf(out, "%s\t", figures.Number(value))
 		}
 		_, _ = fmt.Fprintln(out, r.comparison())
 	}
@@ -174,24 +174,7 @@ func (t table) publish() (bool, error) {
 	return t.met(), record(t)
 }
 
-// number formats a figure with about three significant digits, and with commas between thousands.
-func number(value float64) string {
-	switch {
-	case value < 0:
-		return "-" + number(-value)
-	case value == math.Trunc(value) || value >= 99.95:
-		text := strconv.FormatFloat(value, 'f', 0, 64)
-		for i := len(text) - 3; i > 0; i -= 3 {
-			text = text[:i] + "," + text[i:]
-		}
-		return text
-	case value >= 9.995:
-		return fmt.Sprintf("%.1f", value)
-	}
-	return fmt.Sprintf("%.2f", value)
-}
-
-func count(n int) string { return number(float64(n)) }
+func count(n int) string { return figures.Number(float64(n)) }
 
 func byteSize(bytes int) string {
 	if bytes%1024 == 0 {

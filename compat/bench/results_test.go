@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"keelson/compat/figures"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -95,7 +97,7 @@ func TestNumber(t *testing.T) {
 	for value, want := range map[float64]string{
 		0: "0", .126: "0.13", 9.996: "10.0", 45.84: "45.8", 99.97: "100", 999.6: "1,000", 2e6: "2,000,000", -123: "-123",
 	} {
-		if got := number(value); got != want {
+		if got := figures.Number(value); got != want {
 			t.Errorf("%v: got %q, want %q", value, got, want)
 		}
 	}

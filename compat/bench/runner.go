@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"keelson/compat/figures"
 	"keelson/compat/harness"
 )
 
@@ -219,7 +220,7 @@ func (r *runner) sampled(p phase, t *target) (sample, error) {
 	if r.database == nil {
 		return p.run(t, r.size)
 	}
-	before, err := r.database.CPU()
+	before, err := figures.TreeUsage(r.database.Pid())
 	if err != nil {
 		return sample{}, err
 	}
@@ -227,8 +228,8 @@ func (r *runner) sampled(p phase, t *target) (sample, error) {
 	if err != nil {
 		return s, err
 	}
-	after, err := r.database.CPU()
-	s.database = after - before
+	after, err := figures.TreeUsage(r.database.Pid())
+	s.database = (after.CPU - before.CPU).Seconds()
 	return s, err
 }
 

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"text/tabwriter"
+
+	"keelson/compat/figures"
 )
 
 // goal is one line of the table: a figure of a phase, as a ratio of Keelson's to the peer's.
@@ -49,7 +51,7 @@ func medianOf(samples []sample, figure func(sample) float64) float64 {
 	for i, s := range samples {
 		values[i] = figure(s)
 	}
-	return median(values)
+	return figures.Median(values)
 }
 
 func (r *runner) medianOf(phase, server string, figure func(sample) float64) float64 {

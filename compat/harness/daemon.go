@@ -16,9 +16,7 @@ func StartDaemon(arguments []string, logFile string) (*Daemon, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.lock.Lock()
-	p.lines, p.quiet = nil, true // nobody waits for a line
-	p.lock.Unlock()
+	p.ignoreLines()
 	return &Daemon{p}, nil
 }
 

@@ -2,6 +2,8 @@ package harness
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 )
@@ -20,7 +22,8 @@ type Database interface {
 	UseTLS(files *TLS) error
 	NewProxy() (*Proxy, error)
 	Directory() string
-	CPU() (float64, error)
+	// Pid is the id of the process from which all others descend. Requires: the server runs.
+	Pid() int
 	LogTail(limit int) string
 	Start() error
 	Restart() error
@@ -39,6 +42,20 @@ func NewDatabase(kind Kind) (Database, error) {
 		return NewMySQL()
 	}
 	return nil, fmt.Errorf("harness: %s has no database server", kind)
+}
+
+// CheckDatabaseDir names the problems with a TMPDIR that a database server would not.
+func CheckDatabaseDir(kind Kind, tempDir string) error {
+	const maxLength = 70 // leaves room for the socket below it, whose path has at most 107 bytes
+	if len(tempDir) > maxLength {
+		return fmt.Errorf("%s is too long for the database's socket", tempDir)
+	}
+	for dir := tempDir; dir != filepath.Dir(dir) && kind == Postgres && os.Getuid() == 0; dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err == nil && info.Mode()&0o001 == 0 {
+			return fmt.Errorf("%s is closed to the user postgres", dir)
+		}
+	}
+	return nil
 }
 
 // StartDatabase is a server of the test's own, which it may stop, kill and pause.

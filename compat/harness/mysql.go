@@ -173,8 +173,8 @@ func (m *MySQLServer) Pause() { m.process.signal(syscall.SIGSTOP) }
 // Resume ends a Pause.
 func (m *MySQLServer) Resume() { m.process.signal(syscall.SIGCONT) }
 
-// CPU is the seconds that it has spent on a processor.
-func (m *MySQLServer) CPU() (float64, error) { return ProcessCPU(m.process.command.Process.Pid) }
+// Pid is its process id.
+func (m *MySQLServer) Pid() int { return m.process.command.Process.Pid }
 
 // Remove ends it and removes its folder.
 func (m *MySQLServer) Remove() {

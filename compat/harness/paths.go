@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"time"
 )
 
 // Root is the checkout: KEELSON_ROOT, which compat/tools/go-env sets, or the one that this file was built from.
@@ -42,6 +43,12 @@ func KeelsonBinary() (string, error) {
 	return executable(path, "run ./dev build, or set KEELSON_BIN")
 }
 
+// LabBinary gives the server that injects faults: KEELSON_LAB_BIN, or the one in the build folder.
+func LabBinary() (string, error) {
+	path := cmp.Or(os.Getenv("KEELSON_LAB_BIN"), filepath.Join(BuildFolder(), "keelson-lab"))
+	return executable(path, "run ./dev lab, or set KEELSON_LAB_BIN")
+}
+
 // BuildFolder is KEELSON_BUILD, or the release build's.
 func BuildFolder() string {
 	if build := os.Getenv("KEELSON_BUILD"); build != "" {
@@ -64,6 +71,22 @@ func executable(path, advice string) (string, error) {
 		return "", fmt.Errorf("%s is not executable (%s)", path, advice)
 	}
 	return path, nil
+}
+
+// CreateOutputDir returns the absolute path of an empty directory for a command's results. It is `path`, or by default
+// a new one in build/COMMAND whose name begins with `stem`.
+func CreateOutputDir(path, command, stem string) (string, error) {
+	if path == "" {
+		name := fmt.Sprintf("%s-%s-%d", stem, time.Now().Format("20060102-150405"), os.Getpid())
+		path = filepath.Join(Root(), "build", command, name)
+	}
+	if entries, _ := os.ReadDir(path); len(entries) > 0 {
+		return "", fmt.Errorf("%s is not empty; remove it or choose another --output", path)
+	}
+	if err := os.MkdirAll(path, 0o755); err != nil {
+		return "", err
+	}
+	return filepath.Abs(path)
 }
 
 // Proving tells whether this is the full form of a suite (`./dev prove`).

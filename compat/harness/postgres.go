@@ -230,35 +230,8 @@ func (p *PostgresServer) all() []int {
 	return append([]int{p.process.command.Process.Pid}, p.children()...)
 }
 
-// CPU is the seconds that the database has spent on a processor, in the processes that run, by the
-// scheduler's count, and in those that ended, by the kernel's ticks.
-func (p *PostgresServer) CPU() (float64, error) {
-	pid := p.process.command.Process.Pid
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, err
-	}
-	_, behindName, _ := strings.Cut(string(stat), ") ")
-	fields := strings.Fields(behindName) // from the state, the third of proc(5), on
-	const cutime, cstime, ticks = 16 - 3, 17 - 3, 100
-	total, err := ProcessCPU(pid)
-	if err != nil {
-		return 0, err
-	}
-	for _, field := range []string{fields[cutime], fields[cstime]} {
-		spent, err := strconv.ParseFloat(field, 64)
-		if err != nil {
-			return 0, err
-		}
-		total += spent / ticks
-	}
-	for _, child := range p.children() {
-		if spent, err := ProcessCPU(child); err == nil { // else it ended between the listing and the reading
-			total += spent
-		}
-	}
-	return total, nil
-}
+// Pid is the postmaster's process id.
+func (p *PostgresServer) Pid() int { return p.process.command.Process.Pid }
 
 func (p *PostgresServer) signalAll(signal syscall.Signal) {
 	for _, pid := range p.all() {

@@ -85,6 +85,13 @@ func (p *process) copyLines(from io.ReadCloser, log io.WriteCloser, copied chan<
 	}
 }
 
+// ignoreLines says that nobody will wait for a line.
+func (p *process) ignoreLines() {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.lines, p.quiet = nil, true
+}
+
 // has tells whether a line held `text`, and forgets the lines read so far.
 func (p *process) has(text string) bool {
 	p.lock.Lock()

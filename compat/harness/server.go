@@ -41,12 +41,14 @@ const (
 	// Hostile is Keelson on the hostile log of the tests (tests/hostile): it does all that a log may
 	// do and no client may notice, by the seed in KEELSON_SEED. It keeps what it has at a restart.
 	Hostile Kind = "hostile"
-	// Example is Keelson on the example log of docs/howto.md (tests/example_log).
+	// Example is Keelson on the example log of docs/experiments.md (tests/example_log).
 	Example Kind = "example"
 	// Kine is the peer on SQL, kine 0.17.6; Options.Database is its endpoint.
 	Kine Kind = "kine"
 	// GRPC is Memory with gRPC C++ as its front end in place of our transport: plaintext, no HTTP.
 	GRPC Kind = "grpc"
+	// Program is any other server that takes etcd's flags; Options.Binary is its path.
+	Program Kind = "program"
 )
 
 // Options says how to start a server.
@@ -172,7 +174,7 @@ func (s *Server) arguments() []string {
 		"--initial-cluster=" + s.Name + "=" + s.PeerURL,
 	}
 	switch s.Kind {
-	case Etcd:
+	case Etcd, Program:
 	case Hostile, Example, GRPC: // what sets them apart is built in
 		out = append(out, "--backend="+string(Memory))
 	default:
@@ -205,9 +207,33 @@ func (s *Server) Start() error {
 	}
 	s.process = p
 	s.pid.Store(int64(p.command.Process.Pid))
-	if err := p.waitFor(s.readyLine(), s.ReadyTimeout); err != nil {
+	if s.Kind == Program { // nobody knows what it logs
+		p.ignoreLines()
+		err = Poll(s.ReadyTimeout, s.probe)
+	} else {
+		err = p.waitFor(s.readyLine(), s.ReadyTimeout)
+	}
+	if err != nil {
 		s.Kill()
 		return fmt.Errorf("harness: %s: %w\n%s", s.Kind, err, s.LogTail(4000))
+	}
+	return nil
+}
+
+// probe reads a key as kube-apiserver's health check does.
+func (s *Server) probe() error {
+	if s.process.ended(time.Millisecond) {
+		return Permanent(fmt.Errorf("ended before it was ready: %s", s.Ending()))
+	}
+	conn, err := s.Dial()
+	if err != nil {
+		return Permanent(err)
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), attemptTimeout)
+	defer cancel()
+	if _, err = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("/registry/health")}); err != nil {
+		return fmt.Errorf("it answers no read at its --listen-client-urls: %w", err)
 	}
 	return nil
 }

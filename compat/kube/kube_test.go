@@ -69,23 +69,3 @@ func TestTLS(t *testing.T) {
 	files := harness.MutualTLS(t)
 	scenario(t, newest, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native, TLS: files})
 }
-
-// TestMeasure does the workload of ./dev swap, tiny, and looks for what the table shows of each phase.
-func TestMeasure(t *testing.T) {
-	work := Workload{Objects: 12, Callers: 4, Lists: 4, Watchers: 2}
-	figures, err := Measure(harness.Options{Kind: harness.Memory, Dir: t.TempDir()}, nil, work)
-	harness.Must(t, err)
-	calls := map[string]int{"create": 48, "get": 48, "patch": 48, "list": 4, "watch": 24, "delete": 48}
-	for _, f := range figures {
-		if f.Calls != calls[f.Phase] {
-			t.Errorf("%s: %d calls, expected %d", f.Phase, f.Calls, calls[f.Phase])
-		}
-		if f.Seconds <= 0 || f.P99 < f.P50 || f.API <= 0 || f.Resident <= 0 || f.Database != 0 {
-			t.Errorf("%+v", f)
-		}
-		delete(calls, f.Phase)
-	}
-	if len(calls) != 0 {
-		t.Errorf("not measured: %v", calls)
-	}
-}

@@ -52,6 +52,9 @@ func LaunchAPIServer(folder string, flags ...string) (*APIServer, error) {
 // Kill ends the server.
 func (a *APIServer) Kill() { a.server.stop() }
 
+// Pid is its process id.
+func (a *APIServer) Pid() int { return a.server.daemon.Pid() }
+
 // URL is where it serves, with a self-signed certificate.
 func (a *APIServer) URL() string { return a.server.url() }
 

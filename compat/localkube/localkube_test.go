@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"keelson/compat/harness"
+	"keelson/compat/stores"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -25,7 +26,7 @@ func TestUnsuitableTempDirIsNamed(t *testing.T) {
 	_, supervisor := Supervise(t.Context(), t.TempDir())
 	for dir, want := range map[string]string{private: "closed to the user postgres", long: "too long"} {
 		t.Setenv("TMPDIR", dir)
-		if _, err := supervisor.StartStore(harness.Postgres); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := supervisor.StartStore(stores.Spec{Kind: harness.Postgres}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", dir, err, want)
 		}
 	}
@@ -86,7 +87,7 @@ func TestRelayHoldsNewConnectionsWhilePaused(t *testing.T) {
 func TestFailedSwapKeepsTheOldStore(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	ctx, supervisor := Supervise(t.Context(), t.TempDir())
-	store := harness.MustValue(NewSwappableStore(harness.MustValue(supervisor.StartStore(harness.Memory))(t)))(t)
+	store := harness.MustValue(NewSwappableStore(harness.MustValue(supervisor.StartStore(stores.Spec{Kind: harness.Memory}))(t)))(t)
 	t.Cleanup(func() { harness.Must(t, store.current.remove()) })
 	client := harness.MustValue((&harness.Server{ClientURL: store.Endpoints()[2]}).Client())(t)
 	defer client.Close()

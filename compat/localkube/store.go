@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/stores"
 )
 
 const (
@@ -29,13 +30,13 @@ type Store struct {
 }
 
 // StartStore starts an empty store.
-func (s *Supervisor) StartStore(backend harness.Kind) (*Store, error) {
-	store, err := s.prepareStore(backend, "store")
+func (s *Supervisor) StartStore(spec stores.Spec) (*Store, error) {
+	store, err := s.prepareStore(spec, "store")
 	if err == nil {
 		err = harness.StartAll(store.Servers...)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot start %s: %w", backend, err)
+		return nil, fmt.Errorf("cannot start %s: %w", spec.Name(), err)
 	}
 	store.supervise()
 	return store, nil
@@ -43,9 +44,9 @@ func (s *Supervisor) StartStore(backend harness.Kind) (*Store, error) {
 
 // prepareStore starts only the database. `name` is that of the store's directory, and begins those of its logs.
 // The store must be removed after an error too.
-func (s *Supervisor) prepareStore(backend harness.Kind, name string) (*Store, error) {
-	store := &Store{Backend: backend, supervisor: s, dir: Path(name)}
-	options, err := store.serverOptions()
+func (s *Supervisor) prepareStore(spec stores.Spec, name string) (*Store, error) {
+	store := &Store{Backend: spec.Kind, supervisor: s, dir: Path(name)}
+	options, err := store.serverOptions(spec)
 	if err != nil {
 		return store, err
 	}
@@ -66,44 +67,19 @@ func (s *Store) usesRaft() bool { return s.Backend == harness.Native || s.Backen
 
 func (s *Store) encryptionConfig() string { return filepath.Join(s.dir, "encryption.yaml") }
 
-func (s *Store) kineFile() string { return filepath.Join(s.dir, "kine.db") }
-
-func (s *Store) serverOptions() (options harness.Options, err error) {
-	options = harness.Options{Kind: s.Backend, Dir: s.dir, ReadyTimeout: startTimeout}
-	switch err = os.Mkdir(s.dir, 0o700); {
-	case err != nil:
-	case s.Backend == harness.Native:
-		options.Flags = []string{"--encryption-config=" + s.encryptionConfig()}
-		err = harness.WriteEncryptionConfig(s.encryptionConfig(), "resources: ['*.*']", encryptionKey)
-	case s.Backend == harness.Kine:
-		options.Database = harness.KineSQLite(s.kineFile(), "NORMAL")
-	case s.Backend.Remote():
-		if err := checkDatabaseDir(s.Backend); err != nil {
-			return options, fmt.Errorf("%w; start the cluster with another TMPDIR", err)
-		}
-		database, err := harness.NewDatabase(s.Backend)
-		if err != nil {
-			return options, err
-		}
-		s.database = database
-		options.Database, err = database.CreateDatabase()
+func (s *Store) serverOptions(spec stores.Spec) (options harness.Options, err error) {
+	if err := os.Mkdir(s.dir, 0o700); err != nil {
 		return options, err
 	}
+	if options, s.database, err = spec.Prepare(s.dir); err != nil {
+		return options, err
+	}
+	options.ReadyTimeout = startTimeout
+	if s.Backend == harness.Native {
+		options.Flags = append(options.Flags, "--encryption-config="+s.encryptionConfig())
+		err = harness.WriteEncryptionConfig(s.encryptionConfig(), "resources: ['*.*']", encryptionKey)
+	}
 	return options, err
-}
-
-// checkDatabaseDir names the problems with the workspace that a database server would not.
-func checkDatabaseDir(backend harness.Kind) error {
-	const maxLength = 70 // leaves room for the socket below it, whose path has at most 107 bytes
-	if len(Path()) > maxLength {
-		return fmt.Errorf("%s is too long for the database's socket", Path())
-	}
-	for dir := Path(); dir != "/" && backend == harness.Postgres && os.Getuid() == 0; dir = filepath.Dir(dir) {
-		if info, err := os.Stat(dir); err == nil && info.Mode()&0o001 == 0 {
-			return fmt.Errorf("%s is closed to the user postgres", dir)
-		}
-	}
-	return nil
 }
 
 // supervise ends the cluster if a server exits.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/stores"
 )
 
 // SwapDestinations lists the backends that a live migration can write to.
@@ -63,7 +64,7 @@ func (s *SwappableStore) Swap(ctx context.Context, backend harness.Kind, progres
 	s.swaps++
 	name := fmt.Sprintf("store-%d-%s", s.swaps, backend)
 	source := s.current
-	destination, err := source.supervisor.prepareStore(backend, name)
+	destination, err := source.supervisor.prepareStore(stores.Spec{Kind: backend}, name)
 	unused := destination
 	defer func() { err = errors.Join(err, unused.remove()) }()
 	if err != nil {
@@ -110,7 +111,7 @@ func (s *Store) migrateCommand(flags ...string) ([]string, error) {
 	case harness.Native:
 		command = append(command, "--encryption-config="+s.encryptionConfig())
 	case harness.Kine:
-		command[2] = "--from=kine-sqlite:" + s.kineFile()
+		command[2] = "--from=kine-sqlite:" + stores.KineFile(s.dir)
 		if !slices.Contains(flags, "--live") {
 			command = append(command, "--while-in-use")
 		}

@@ -17,6 +17,7 @@ import (
 
 	"keelson/compat/harness"
 	"keelson/compat/localkube"
+	"keelson/compat/stores"
 )
 
 const (
@@ -36,7 +37,7 @@ type release struct {
 // newRelease creates the Secrets that cert-manager would, and values.yaml. It does not install the chart.
 func newRelease(s *sandbox, nodes int, values string) *release {
 	r := &release{sandbox: s}
-	store := harness.MustValue(s.StartStore(harness.SQLite))(s)
+	store := harness.MustValue(s.StartStore(stores.Spec{Kind: harness.SQLite}))(s)
 	controlPlane := harness.MustValue(s.StartControlPlane(s.ctx, "--etcd-servers="+store.Endpoints()[0]))(s)
 	r.machines = harness.MustValue(controlPlane.StartNodes(s.ctx, nodes, s.registry))(s)
 	s.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")

@@ -1,125 +1,144 @@
-// swap runs the same Kubernetes workload, through a real kube-apiserver, on two stores in turn and
-// prints them side by side: `./dev swap etcd postgres`.
+// Command swap is `./dev swap`. It runs one Kubernetes workload on several stores, through a real kube-apiserver, and
+// compares them: see docs/experiments.md.
 package main
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"strings"
-	"text/tabwriter"
+	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
 	"keelson/compat/kube"
 )
 
-var (
-	objects  = flag.Int("objects", 500, "objects of each of four kinds")
-	callers  = flag.Int("callers", 16, "concurrent clients of the API server")
-	lists    = flag.Int("lists", 40, "lists of a whole kind, in pages of 500")
-	watchers = flag.Int("watchers", 10, "watches of one kind")
-	folder   = flag.String("dir", "", "where the data goes (default: the temporary folder); a real disk")
+const (
+	exitFailed      = 1
+	exitUsage       = 2
+	exitInterrupted = 130
 )
 
-const usage = `usage: ./dev swap [FLAG...] A B
-  A and B: native, postgres, mysql, sqlite, memory (Keelson's backends), etcd, kine-postgres, kine-mysql, kine-sqlite
-`
-
 func main() {
-	flag.Usage = func() { fmt.Fprint(os.Stderr, usage); flag.PrintDefaults() }
-	flag.Parse()
-	if flag.NArg() != 2 {
-		flag.Usage()
-		os.Exit(2)
+	o, err := parseOptions(os.Args[1:])
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Print(usage)
+		return
 	}
-	if err := swap(flag.Arg(0), flag.Arg(1)); err != nil {
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "swap: %v\nSee ./dev swap -help.\n", err)
+		os.Exit(exitUsage)
+	}
+	ctx := harness.InterruptContext()
+	if err = errors.Join(build(ctx, o), placeDatabases(o)); err == nil {
+		err = compare(ctx, o, os.Stdout, os.Stderr)
+	}
+	if ctx.Err() != nil {
+		fmt.Fprintln(os.Stderr, "swap:", cmp.Or(err, context.Cause(ctx)))
+		os.Exit(exitInterrupted)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "swap:", err)
-		os.Exit(1)
+		os.Exit(exitFailed)
 	}
 }
 
-func swap(a, b string) error {
-	var sides [2][]kube.Figures
-	for i, name := range []string{a, b} {
-		fmt.Fprintf(os.Stderr, "measuring %s\n", name)
-		figures, err := measure(name)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		sides[i] = figures
+func build(ctx context.Context, o options) error {
+	if err := builder.Packages(ctx, "iproute2"); err != nil {
+		return err
 	}
-	report(a, b, sides)
-	return nil
-}
-
-// database is what a store needs beneath it.
-type database struct {
-	url    string
-	server harness.Database
-}
-
-func (d *database) close() {
-	if d.server != nil {
-		d.server.Remove()
-	}
-}
-
-func measure(name string) ([]kube.Figures, error) {
-	dir, err := os.MkdirTemp(*folder, "keelson-swap-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	kinds := map[string]harness.Kind{"native": harness.Native, "postgres": harness.Postgres, "sqlite": harness.SQLite,
-		"memory": harness.Memory, "etcd": harness.Etcd, "kine-postgres": harness.Kine, "kine-sqlite": harness.Kine,
-		"mysql": harness.MySQL, "kine-mysql": harness.Kine}
-	kind, known := kinds[name]
-	if !known {
-		return nil, fmt.Errorf("there is no such store\n%s", usage)
-	}
-	under, err := openDatabase(name, dir)
-	if err != nil {
-		return nil, err
-	}
-	defer under.close()
-	return kube.Measure(harness.Options{Kind: kind, Dir: dir, Database: under.url}, under.server,
-		kube.Workload{Objects: *objects, Callers: *callers, Lists: *lists, Watchers: *watchers})
-}
-
-func openDatabase(name, dir string) (*database, error) {
-	d := &database{}
-	switch name {
-	case "kine-sqlite":
-		d.url = harness.KineSQLite(filepath.Join(dir, "kine.db"), "NORMAL")
-	case "postgres", "kine-postgres", "mysql", "kine-mysql":
-		server, err := harness.NewDatabase(harness.Kind(strings.TrimPrefix(name, "kine-")))
-		if err != nil {
-			return d, err
-		}
-		d.server = server
-		if d.url, err = d.server.CreateDatabase(); err != nil {
-			d.close()
-			return d, err
-		}
-		if name == "kine-postgres" {
-			d.url = harness.KinePostgres(d.url)
+	if o.from != nil {
+		if err := builder.Keelson(ctx); err != nil {
+			return err
 		}
 	}
-	return d, nil
-}
-
-func report(a, b string, sides [2][]kube.Figures) {
-	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	_, _ = fmt.Fprintln(table, "phase\tstore\tcalls\tcalls/s\tp50 ms\tp99 ms\tstore us\tdatabase us\tAPI server us\tstore MiB\t")
-	for i := range sides[0] {
-		for side, name := range []string{a, b} {
-			f := sides[side][i]
-			each := 1e6 / float64(f.Calls)
-			_, _ = fmt.Fprintf(table, "%s\t%s\t%d\t%.0f\t%.2f\t%.2f\t%.1f\t%.1f\t%.1f\t%.0f\t\n", f.Phase, name, f.Calls,
-				float64(f.Calls)/f.Seconds, f.P50, f.P99, f.Store*each, f.Database*each, f.API*each, f.Resident)
+	for _, store := range o.stores {
+		if err := store.Build(ctx); err != nil {
+			return err
 		}
 	}
-	_ = table.Flush()
-	fmt.Println("us: CPU time per call; watch: per event at a watcher, p50 and p99 from a patch's answer to its event")
+	tools := []string{"kube-apiserver"}
+	if o.nodes > 0 {
+		tools = append(tools, kube.SimulationTools...)
+	}
+	if _, err := exec.LookPath("kubectl"); err != nil && len(o.command) > 0 {
+		tools = append(tools, "kubectl")
+	}
+	return builder.Tools(ctx, tools...)
+}
+
+// placeDatabases puts the database servers on the disk of the other stores, where they can use it.
+func placeDatabases(o options) error {
+	if o.dir == "" {
+		return nil
+	}
+	for _, store := range o.stores {
+		if server := store.DatabaseServer(); server != "" {
+			if err := harness.CheckDatabaseDir(server, o.dir); err != nil {
+				fmt.Fprintf(os.Stderr, "warning: the databases are in %s, perhaps on another disk: %v\n", os.TempDir(), err)
+				return nil
+			}
+		}
+	}
+	return os.Setenv("TMPDIR", o.dir)
+}
+
+// experiment is one run of the command.
+type experiment struct {
+	options
+	outputDir string
+	initial   initialState
+	started   time.Time
+	progress  io.Writer
+}
+
+func (e *experiment) logf(format string, arguments ...any) {
+	_, _ = fmt.Fprintf(e.progress, "%4.0fs  %s\n", time.Since(e.started).Seconds(), fmt.Sprintf(format, arguments...))
+}
+
+// compare measures, prints the table and writes the files. After a failure, these have the rounds that were complete.
+func compare(ctx context.Context, o options, table, progress io.Writer) (err error) {
+	e := &experiment{options: o, started: time.Now(), progress: progress}
+	if e.outputDir, err = harness.CreateOutputDir(o.output, "swap", "run"); err != nil {
+		return err
+	}
+	if o.from != nil {
+		e.logf("reading the initial state")
+		if e.initial, err = o.from.read(ctx, o.dir); err != nil {
+			return fmt.Errorf("-from: %w", err)
+		}
+	}
+	rounds, err := e.runRounds(ctx)
+	if len(rounds) == 0 {
+		return err
+	}
+	r := e.summarize(rounds)
+	r.print(table)
+	if writeErr := r.writeFiles(e.outputDir); writeErr != nil {
+		return errors.Join(err, writeErr)
+	}
+	_, _ = fmt.Fprintf(table, "Plots: %s\nData:  %s\n", filepath.Join(e.outputDir, pageFile), filepath.Join(e.outputDir, dataFile))
+	return err
+}
+
+// runRounds returns a sample for each round and store. Each round begins with another store, so that a drift of the
+// machine meets all alike.
+func (e *experiment) runRounds(ctx context.Context) (rounds [][]sample, err error) {
+	for round := range e.rounds {
+		samples := make([]sample, len(e.stores))
+		for turn := range e.stores {
+			i := (round + turn) % len(e.stores)
+			if samples[i], err = e.measure(ctx, e.stores[i], round+1); err != nil {
+				return rounds, fmt.Errorf("%s, round %d: %w", e.stores[i].label, round+1, err)
+			}
+		}
+		rounds = append(rounds, samples)
+	}
+	return rounds, nil
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"keelson/compat/harness"
 	"keelson/compat/harness/builder"
@@ -47,7 +46,7 @@ func main() {
 }
 
 func run(ctx context.Context, options options) error {
-	output, err := createOutputDir(options.output, options.config.Backend)
+	output, err := harness.CreateOutputDir(options.output, "conformance", string(options.config.Store.Kind))
 	if err != nil {
 		return fmt.Errorf("cannot use the output directory: %w", err)
 	}
@@ -58,14 +57,14 @@ func run(ctx context.Context, options options) error {
 	if err := builder.Packages(ctx, options.packages...); err != nil {
 		return err
 	}
-	if err := builder.Server(ctx, options.config.Backend); err != nil {
+	if err := options.config.Store.Build(ctx); err != nil {
 		return err
 	}
 	var reports []*report
 	for _, s := range options.suites {
 		config := options.config
 		config.LogDir = filepath.Join(output, s.Name())
-		r := newReport(s.Name(), config.Backend, os.Stdout)
+		r := newReport(s.Name(), config.Store.Kind, os.Stdout)
 		r.finish(runSuite(ctx, s, config, r))
 		reports = append(reports, r)
 		if ctx.Err() != nil {
@@ -81,7 +80,7 @@ func run(ctx context.Context, options options) error {
 
 func runSuite(ctx context.Context, s suite.Suite, config suite.Config, r *report) (err error) {
 	defer r.startHeartbeat()()
-	if err := builder.Tools(ctx, s.Tools(config.Backend)...); err != nil {
+	if err := builder.Tools(ctx, s.Tools(config.Store.Kind)...); err != nil {
 		return err
 	}
 	if err := os.Mkdir(config.LogDir, 0o755); err != nil {
@@ -92,19 +91,4 @@ func runSuite(ctx context.Context, s suite.Suite, config suite.Config, r *report
 	}
 	config.WorkDir = config.Workspace.Dir
 	return errors.Join(s.Run(ctx, config, r), config.Workspace.Remove())
-}
-
-// createOutputDir returns the absolute path of an empty directory: `path`, or by default a new one under build/.
-func createOutputDir(path string, backend harness.Kind) (string, error) {
-	if path == "" {
-		name := fmt.Sprintf("%s-%s-%d", backend, time.Now().Format("20060102-150405"), os.Getpid())
-		path = filepath.Join(harness.Root(), "build", "conformance", name)
-	}
-	if entries, _ := os.ReadDir(path); len(entries) > 0 {
-		return "", fmt.Errorf("%s is not empty; remove it or choose another --output", path)
-	}
-	if err := os.MkdirAll(path, 0o755); err != nil {
-		return "", err
-	}
-	return filepath.Abs(path)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"keelson/compat/harness"
-	"keelson/compat/harness/builder"
+	"keelson/compat/stores"
 	"keelson/compat/upstream/etcdtests"
 	"keelson/compat/upstream/kubernetes"
 	"keelson/compat/upstream/suite"
@@ -20,7 +20,9 @@ const usage = `usage: ./dev conformance [BACKEND | --endpoints URL] [FLAG...]
 
 Runs the test suites of Kubernetes and etcd against a store (docs/conformance.md).
 
-BACKEND is native (default), sqlite, postgres, mysql or memory; or, for comparison, etcd or kine.
+BACKEND is native (default), sqlite, postgres, mysql or memory; or etcd, kine, kine-postgres or kine-mysql; or the
+path of a program with etcd's flags; or a URL, which is short for --endpoints. In quotes, flags may follow each:
+'native --value-cache-bytes=1'. Paths in those flags must be absolute.
 
   --suite NAME,...     %s (default: all that support the backend)
   --run REGEXP         run only the tests whose names match
@@ -78,16 +80,13 @@ func parseOptions(arguments []string, help io.Writer) (options, error) {
 		return harness.Expect(kube.RealNodes || text == "simulated", "choose real or simulated")
 	})
 	flags.BoolVar(&kube.WatchCache, "watch-cache", true, "")
-	flags.Func("endpoints", "", appendList(&kube.External.Endpoints))
-	flags.StringVar(&kube.External.CAFile, "cacert", "", "")
-	flags.StringVar(&kube.External.CertFile, "cert", "", "")
-	flags.StringVar(&kube.External.KeyFile, "key", "", "")
-	flags.StringVar(&kube.External.Prefix, "key-prefix", "", "")
-	flags.BoolVar(&kube.External.Compact, "allow-compaction", false, "")
+	var external stores.Access
+	flags.Func("endpoints", "", appendList(&external.Endpoints))
+	external.AddFlags(flags)
 
 	positional, err := harness.ParseMixed(flags, arguments)
 	if errors.Is(err, flag.ErrHelp) {
-		fmt.Fprintf(help, usage, strings.Join(suiteNames(all), ", "), kubernetes.DefaultPrefix)
+		fmt.Fprintf(help, usage, strings.Join(suiteNames(all), ", "), stores.DefaultPrefix)
 	}
 	if err != nil {
 		return o, err
@@ -95,7 +94,7 @@ func parseOptions(arguments []string, help io.Writer) (options, error) {
 	if o.config.Parallel < 0 {
 		return o, errors.New("--parallel must not be negative")
 	}
-	if o.config.Backend, err = chooseBackend(positional, &kube.External); err != nil {
+	if o.config.Store, err = chooseStore(positional, external); err != nil {
 		return o, err
 	}
 	if kube.RealNodes && len(names) == 0 {
@@ -116,21 +115,29 @@ func appendList(list *[]string) func(string) error {
 	}
 }
 
-func chooseBackend(positional []string, external *kubernetes.Store) (harness.Kind, error) {
+func chooseStore(positional []string, external stores.Access) (stores.Spec, error) {
+	if len(positional) == 1 && len(external.Endpoints) == 0 && isOnlyURLs(positional[0]) {
+		external.Endpoints, positional = strings.Split(positional[0], ","), nil
+	}
 	switch {
 	case len(external.Endpoints) > 0 && len(positional) > 0:
-		return "", errors.New("give either a backend or --endpoints, not both")
+		return stores.Spec{}, errors.New("give either a backend or --endpoints, not both")
 	case len(external.Endpoints) > 0:
-		return suite.External, external.Normalize()
+		err := external.Normalize()
+		return stores.Spec{Kind: stores.External, Access: external}, err
 	case external.CAFile+external.CertFile+external.KeyFile+external.Prefix != "" || external.Compact:
-		return "", errors.New("--cacert, --cert, --key, --key-prefix and --allow-compaction need --endpoints")
+		return stores.Spec{}, errors.New("--cacert, --cert, --key, --key-prefix and --allow-compaction need --endpoints")
 	case len(positional) == 0:
-		return harness.Native, nil
-	case len(positional) > 1 || !slices.Contains(builder.Backends, harness.Kind(positional[0])):
-		return "", fmt.Errorf("unknown backend %q; choose one of %v", strings.Join(positional, " "), builder.Backends)
+		return stores.Spec{Kind: harness.Native}, nil
+	case len(positional) > 1:
+		return stores.Spec{}, errors.New("unknown backend of several words; name one, and put its flags in quotes with it")
 	default:
-		return harness.Kind(positional[0]), nil
+		return stores.Parse(positional[0])
 	}
+}
+
+func isOnlyURLs(text string) bool {
+	return strings.Contains(text, "://") && !strings.Contains(text, " ")
 }
 
 func (o *options) chooseSuites(all []suite.Suite, names []string) error {
@@ -144,7 +151,7 @@ func (o *options) chooseSuites(all []suite.Suite, names []string) error {
 		if o.suitesNamed && !slices.Contains(names, s.Name()) {
 			continue
 		}
-		switch err := s.Supports(o.config.Backend); {
+		switch err := s.Supports(o.config.Store.Kind); {
 		case err == nil:
 			o.suites = append(o.suites, s)
 		case o.suitesNamed:

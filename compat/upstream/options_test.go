@@ -14,13 +14,16 @@ import (
 
 func TestBackendAndSuites(t *testing.T) {
 	for line, want := range map[string]string{
-		"":                                   "native kubernetes etcd-common etcd-e2e",
-		"--quick sqlite --suite etcd-common": "sqlite etcd-common",
-		"postgres --nodes real":              "postgres kubernetes",
-		"--endpoints 127.0.0.1:2379":         "external kubernetes",
+		"":                                    "native kubernetes etcd-common etcd-e2e",
+		"--quick sqlite --suite etcd-common":  "sqlite etcd-common",
+		"postgres --nodes real":               "postgres kubernetes",
+		"kine-postgres":                       "kine kubernetes",
+		"/bin/true":                           "program kubernetes etcd-common etcd-e2e",
+		"https://a:1,https://b:1 --cacert ca": "external kubernetes",
+		"--endpoints 127.0.0.1:2379":          "external kubernetes",
 	} {
 		o, err := parseOptions(strings.Fields(line), io.Discard)
-		if got := string(o.config.Backend) + " " + strings.Join(suiteNames(o.suites), " "); err != nil || got != want {
+		if got := string(o.config.Store.Kind) + " " + strings.Join(suiteNames(o.suites), " "); err != nil || got != want {
 			t.Errorf("%q: got %q, %v; want %q", line, got, err, want)
 		}
 	}
@@ -60,12 +63,12 @@ func TestHelp(t *testing.T) {
 }
 
 func TestEarlierResultsAreNotOverwritten(t *testing.T) {
-	dir, err := createOutputDir(filepath.Join(t.TempDir(), "new"), harness.Native)
+	dir, err := harness.CreateOutputDir(filepath.Join(t.TempDir(), "new"), "conformance", "native")
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "junit.xml"), nil, 0o600)
 	}
 	harness.Must(t, err)
-	if _, err := createOutputDir(dir, harness.Native); err == nil {
+	if _, err := harness.CreateOutputDir(dir, "conformance", "native"); err == nil {
 		t.Error("a directory with results was accepted")
 	}
 }

@@ -1,4 +1,4 @@
-// An example backend: one member whose log is one file. Copy it to start your own (docs/howto.md).
+// An example backend: one member whose log is one file. docs/experiments.md says how to use it.
 //
 // It saves no checkpoints, so the file only grows and every start replays all of it.
 #pragma once

@@ -15,7 +15,7 @@ from steps import ROOT
 
 FOLDER = ROOT / "build" / "lint"
 GO = ". compat/tools/go-env && cd compat && "
-FROM_ROOT = " | sed 's|^[^[:space:]]*[.]go:|compat/&|'"
+GO_MODULES = ("compat", "compat/examples/controller")
 FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py", 720)
 MOST_IN_A_UNIT = 24  # sources that clang-tidy reads at once; more need memory and are shared out worse
 
@@ -87,6 +87,11 @@ def _gofmt() -> str:
     return _run(GO + "gofmt -l . | sed 's|.*|compat/&:1: gofmt would change it|' | (! grep .)")
 
 
+def _in_go_modules(linter: str) -> str:
+    return "".join(_run(f". compat/tools/go-env && cd {module} && {linter} | sed 's|^[^[:space:]]*[.]go:|{module}/&|'")
+                   for module in GO_MODULES)
+
+
 def _shellcheck() -> str:
     scripts = [name for name in _files() if "." not in Path(name).name or name.endswith(".sh")]
     shell = re.compile(rb"#!.*\b(?:ba)?sh\b|# shellcheck shell=")
@@ -101,8 +106,8 @@ LINTERS: dict[str, Callable[[], str]] = {
     "clang-format": _clang_format,
     "thread rules": _thread_rules,
     "gofmt": _gofmt,
-    "go vet": lambda: _run(GO + "go vet ./... 2>&1" + FROM_ROOT),
-    "staticcheck": lambda: _run(GO + "bin/staticcheck ./..." + FROM_ROOT),
+    "go vet": lambda: _in_go_modules("go vet ./... 2>&1"),
+    "staticcheck": lambda: _in_go_modules('"$KEELSON_ROOT/compat/bin/staticcheck" ./...'),
     "clang-tidy": _clang_tidy,
 }
 

@@ -207,9 +207,6 @@ def main(command: str, arguments: list[str]) -> int:
         tools = ("etcd", "kine") if words & {"kine", "all"} else ("etcd",)
         kubernetes = ("kube-apiserver", "kube-controller-manager") if "undo" in words else ()
         return measure("bench", arguments, tools + kubernetes)
-    if command == "swap":
-        peers = [tool for tool in ("etcd", "kine") if any(word.startswith(tool) for word in arguments)]
-        return measure("swap", arguments, ("kube-apiserver", *peers))
     return test(command, arguments)
 
 

@@ -84,6 +84,7 @@ SANITIZED_SERVERS = (
     Selection("differential", _only("Native") + " -ops=1000", _only("Native|SQL"), cold_values=True),
     Selection("gateway", _only("EveryRouteRespondsAsEtcd|WebSocket|CallsEndWhenTheClientLeaves|"
                                "ShutdownEndsStreams")),
+    Selection("lab", "-skip=Kubernetes"),
     Selection("isolation", _only("Reload|UsageStaysExact|ConcurrentWritesStayWithinTheLimit")),
     Selection("diagnostics", _only("DoctorOnEachBackend|DoctorOnAWrongEndpoint|DoctorWhileMembersFail|"
                                    "EndpointSnapshotAndStoreAgree|ResourceMetricsFollowWritesAndRestarts")),
@@ -105,9 +106,9 @@ SUITES = [
           packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy")),
     Suite("asan", 420, kind="ctest", preset="asan", targets=("all_tests",), prove={}),
     Suite("tsan", 360, kind="ctest", preset="tsan", targets=("all_tests",), prove={}),
-    Suite("asan-servers", 150, ("etcd", "etcdutl"), packages=VENV, preset="asan", targets=("keelson",), parallel=3,
+    Suite("asan-servers", 150, ("etcd", "etcdutl"), packages=VENV, preset="asan", targets=("keelson", "keelson-lab"), parallel=3,
           selections=SANITIZED_SERVERS),
-    Suite("tsan-servers", 200, ("etcd", "etcdutl"), packages=VENV, preset="tsan", targets=("keelson",), parallel=3,
+    Suite("tsan-servers", 200, ("etcd", "etcdutl"), packages=VENV, preset="tsan", targets=("keelson", "keelson-lab"), parallel=3,
           selections=SANITIZED_SERVERS),
     Suite("harness", 60, ("etcd",), packages=(*VENV, "pgbouncer")),
     Suite("bench", 5, targets=("engine_bench", "raft_bench", "transport_bench", "watch_bench", "forgetful_server")),
@@ -150,6 +151,10 @@ SUITES = [
     Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), packages=VENV, parallel=4),
     Suite("soak", 220, ("kube-apiserver",), packages=("e2fsprogs",),
           selections=(Selection("soak/...", "-duration=3m -round=90s -seed-from-commit", "-duration=60m"),)),
+    Suite("lab", 30, ("kube-apiserver",), targets=("keelson", "keelson-lab"), parallel=4),
+    Suite("swap", 240, (*ETCD_CLI, "kine", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kwok",
+                        "etcd-common.test"), packages=("hey", "iproute2"), targets=("keelson", "keelson-lab", "example_server"),
+          selections=(Selection("swap", "-skip=^TestCalibration$", ""), Selection("stores"), Selection("figures"))),
     Suite("fuzz", 120, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
     Suite("mysql", 600, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=4, prove_only=True,
           prove={"KEELSON_MYSQL": "oracle", "KEELSON_BACKEND": "mysql"}, targets=("installed", "backends_contract_test"), selections=(
@@ -228,6 +233,10 @@ CI = [
     _share("console", 10, "ConfidentialValues|AuthOnLoopback|HostHeader|SchemaIsCurrent"),
     replace(BY_NAME["package"], share="the image", seconds=45, selections=(Selection("packaging", _only("Image")),)),
     BY_NAME["flags"],
+    BY_NAME["lab"],
+    replace(BY_NAME["swap"], share="a share", seconds=40, tools=("kube-apiserver",), packages=("iproute2",),
+            targets=("keelson", "keelson-lab"),
+            selections=(Selection("swap", "-skip=^Test(Calibration|Recipe.*)$"), Selection("stores"), Selection("figures"))),
     _share("undo", 120, "Accidents|KilledUndoUnderBothEncryptions|HistoryOfRealObjects|DiffHidesWhatIsEncryptedLater|"
                         "ARestoredNodePortIsTaken|GoingBackSparesClaimsAndJobs|RestoreNeedsOnlyTheKeysOfItsPrefix|"
                         "RestoreSkipsWhatWouldDoHarm", BY_NAME["undo"].tools),

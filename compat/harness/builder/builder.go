@@ -1,4 +1,5 @@
-// Package builder builds what the commands `./dev conformance` and `./dev kube` run. Output goes to standard error.
+// Package builder builds what the commands `./dev conformance`, `./dev kube` and `./dev swap` run.
+// Output goes to standard error.
 package builder
 
 import (
@@ -7,39 +8,35 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"keelson/compat/harness"
 )
 
-// Backends lists the stores that the commands can start.
-var Backends = slices.Concat(harness.DurableBackends, []harness.Kind{harness.Memory, harness.Etcd, harness.Kine})
-
-// Server builds the backend's server, unless the environment provides it. Other kinds, such as an existing store,
-// need none.
-func Server(ctx context.Context, backend harness.Kind) error {
-	// Programs are started in other directories.
-	for _, variable := range []string{"KEELSON_BIN", "KEELSON_TOOLS"} {
-		if err := makeAbsolute(variable); err != nil {
-			return err
-		}
-	}
-	switch {
-	case !slices.Contains(Backends, backend):
-		return nil
-	case backend == harness.Etcd || backend == harness.Kine:
-		return Tools(ctx, string(backend))
-	case os.Getenv("KEELSON_BIN") != "":
-		_, err := harness.KeelsonBinary()
-		return err
-	default:
-		// The lock keeps two runs from building in one directory.
-		build := filepath.Join(harness.Root(), "cmake", "build")
-		return runBuild(ctx, "flock", build, build, "release", "installed")
-	}
+// Keelson builds the server, unless KEELSON_BIN names one.
+func Keelson(ctx context.Context) error {
+	return server(ctx, "KEELSON_BIN", "installed", harness.KeelsonBinary)
 }
 
+// Lab builds keelson-lab, unless KEELSON_LAB_BIN names one.
+func Lab(ctx context.Context) error {
+	return server(ctx, "KEELSON_LAB_BIN", "keelson-lab", harness.LabBinary)
+}
+
+func server(ctx context.Context, variable, target string, find func() (string, error)) error {
+	if err := makeAbsolute(variable); err != nil {
+		return err
+	}
+	if os.Getenv(variable) != "" {
+		_, err := find()
+		return err
+	}
+	// The lock keeps two runs from building in one directory.
+	build := filepath.Join(harness.Root(), "cmake", "build")
+	return runBuild(ctx, "flock", build, build, "release", target)
+}
+
+// makeAbsolute is for programs that are started in other directories.
 func makeAbsolute(variable string) error {
 	if os.Getenv(variable) == "" {
 		return nil
@@ -53,6 +50,9 @@ func makeAbsolute(variable string) error {
 
 // Tools builds the tools that are missing or outdated, unless KEELSON_TOOLS names another directory.
 func Tools(ctx context.Context, names ...string) error {
+	if err := makeAbsolute("KEELSON_TOOLS"); err != nil {
+		return err
+	}
 	compat := filepath.Join(harness.Root(), "compat")
 	if dir := os.Getenv("KEELSON_TOOLS"); len(names) == 0 || dir != "" && dir != filepath.Join(compat, "bin") {
 		return nil

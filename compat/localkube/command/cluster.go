@@ -12,9 +12,9 @@ import (
 	"slices"
 	"syscall"
 
-	"keelson/compat/harness"
 	"keelson/compat/harness/builder"
 	"keelson/compat/localkube"
+	"keelson/compat/stores"
 	"keelson/compat/upstream/netns"
 )
 
@@ -28,7 +28,7 @@ func runCluster(ctx context.Context, o options) error {
 		return err
 	}
 	defer lock.Close()
-	if err = build(ctx, o.Backend); err == nil {
+	if err = build(ctx, o.store()); err == nil {
 		err = runInWorkspace(ctx, o)
 	}
 	if _, failed := errors.AsType[*exec.ExitError](err); failed && ctx.Err() != nil {
@@ -73,24 +73,20 @@ func claimDir(o options) (*os.File, error) {
 	return lock, nil
 }
 
-func build(ctx context.Context, backend harness.Kind) error {
+func build(ctx context.Context, store stores.Spec) error {
 	if err := netns.Check(ctx); err != nil {
 		return err
 	}
 	if err := builder.Packages(ctx, localkube.NodePackages...); err != nil {
 		return err
 	}
-	if err := installDatabase(ctx, backend); err != nil {
+	if err := store.Build(ctx); err != nil {
 		return err
 	}
-	if err := builder.Server(ctx, harness.Native); err != nil { // for every backend: a swap needs `keelson migrate`
+	if err := builder.Keelson(ctx); err != nil { // for every backend: a swap needs `keelson migrate`
 		return err
 	}
-	tools := slices.Concat(localkube.ControlPlaneTools, localkube.NodeTools)
-	if backend == harness.Etcd || backend == harness.Kine {
-		tools = append(tools, string(backend))
-	}
-	return builder.Tools(ctx, tools...)
+	return builder.Tools(ctx, slices.Concat(localkube.ControlPlaneTools, localkube.NodeTools)...)
 }
 
 func runInWorkspace(ctx context.Context, o options) (err error) {

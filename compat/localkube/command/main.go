@@ -2,7 +2,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -13,11 +12,11 @@ import (
 	"strings"
 
 	"keelson/compat/harness"
-	"keelson/compat/harness/builder"
 	"keelson/compat/localkube"
+	"keelson/compat/stores"
 )
 
-const usage = `usage: ./dev kube [BACKEND] [--image FILE]... [--dir DIR]
+const usage = `usage: ./dev kube [BACKEND] [--image FILE]... [--faults FILE] [--dir DIR]
        ./dev kube swap BACKEND [--dir DIR]
 
 Starts a Kubernetes cluster with two real nodes, and removes it on Ctrl-C. It needs root (docs/local_kubernetes.md).
@@ -26,8 +25,9 @@ BACKEND is native (default), sqlite, postgres, mysql or memory; or, for comparis
 swap moves the running cluster to a new store by live migration, while its pods keep running.
 That store cannot be memory or kine.
 
-  --image FILE  an image archive in OCI's layout for the pods, which cannot reach any other registry
-  --dir DIR     for the kubeconfig and the logs; each cluster needs its own (default: build/kube)
+  --image FILE   an image archive in OCI's layout for the pods, which cannot reach any other registry
+  --faults FILE  rules by which the store injects faults, until a swap; edits apply at once (docs/experiments.md)
+  --dir DIR      for the kubeconfig and the logs; each cluster needs its own (default: build/kube)
 
 KEELSON_BIN names a server to use instead of the release build; KEELSON_TOOLS a directory of prebuilt tools.
 `
@@ -38,11 +38,14 @@ const exitUsage = 2
 type options struct {
 	Swap    bool
 	Backend harness.Kind
+	Faults  string
 	Images  []string
 	Dir     string
 }
 
 func defaultDir() string { return filepath.Join(harness.Root(), "build", "kube") }
+
+func (o options) store() stores.Spec { return stores.Spec{Kind: o.Backend, FaultRules: o.Faults} }
 
 func (o options) kubeconfig() string { return filepath.Join(o.Dir, "kubeconfig") }
 func (o options) logDir() string     { return filepath.Join(o.Dir, "logs") }
@@ -92,11 +95,12 @@ func parseOptions(arguments []string) (options, error) {
 		_, statErr := os.Stat(absolute)
 		return errors.Join(err, statErr)
 	})
+	faults := flags.String("faults", "", "")
 	words, err := harness.ParseMixed(flags, arguments)
 	if err != nil {
 		return o, err
 	}
-	backends := builder.Backends
+	backends := stores.Kinds
 	if len(words) > 0 && words[0] == "swap" {
 		o.Swap, words, backends = true, words[1:], localkube.SwapDestinations
 	}
@@ -106,13 +110,13 @@ func parseOptions(arguments []string) (options, error) {
 	if !slices.Contains(backends, o.Backend) {
 		return o, fmt.Errorf("the backend must be one of %v, not %q", backends, o.Backend)
 	}
-	return o, harness.Expect(!o.Swap || len(o.Images) == 0, "--image cannot be used with swap")
-}
-
-// installDatabase installs the server that a remote backend needs.
-func installDatabase(ctx context.Context, backend harness.Kind) error {
-	if name, ok := map[harness.Kind]string{harness.Postgres: "postgresql", harness.MySQL: "mariadb-server"}[backend]; ok {
-		return builder.Packages(ctx, name)
+	if o.Swap && (len(o.Images) > 0 || *faults != "") {
+		return o, errors.New("--image and --faults cannot be used with swap")
 	}
-	return nil
+	if *faults != "" {
+		store := o.store()
+		err = store.UseFaults(*faults)
+		o.Faults = store.FaultRules
+	}
+	return o, err
 }

@@ -24,6 +24,8 @@ func TestOptions(t *testing.T) {
 		"native sqlite":             "must be one of",
 		"swap":                      "must be one of",
 		"swap memory":               "must be one of",
+		"etcd --faults main.go":     "only Keelson's backends",
+		"--faults missing.yaml":     "no such file",
 		"--image missing.tar":       "no such file",
 		"swap etcd --image main.go": "cannot be used with swap",
 	} {

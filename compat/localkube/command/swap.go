@@ -34,7 +34,7 @@ func requestSwap(ctx context.Context, o options) error {
 	}
 	defer connection.Close()
 	tools := map[harness.Kind][]string{harness.Native: {"etcdutl"}, harness.Etcd: {"etcdutl", "etcd"}}[o.Backend]
-	if err := errors.Join(installDatabase(ctx, o.Backend), builder.Tools(ctx, tools...)); err != nil {
+	if err := errors.Join(o.store().InstallDatabase(ctx), builder.Tools(ctx, tools...)); err != nil {
 		return err
 	}
 	if err := json.NewEncoder(connection).Encode(o.Backend); err != nil {

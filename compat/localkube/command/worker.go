@@ -85,7 +85,7 @@ func startCluster(ctx context.Context, supervisor *localkube.Supervisor, o optio
 		progress("loaded " + strings.Join(names, ", "))
 	}
 	progress(fmt.Sprintf("starting the store (%s)", o.Backend))
-	first, err := supervisor.StartStore(o.Backend)
+	first, err := supervisor.StartStore(o.store())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"keelson/compat/harness"
+	"keelson/compat/stores"
 	"keelson/compat/upstream/netns"
 	"keelson/compat/upstream/suite"
 )
@@ -53,7 +54,7 @@ func TestCommon(t *testing.T) {
 	for _, backend := range onKeelson {
 		t.Run(string(backend), func(t *testing.T) {
 			report := newRecorder(t)
-			config := suite.Config{Backend: backend, Pattern: regexp.MustCompile(exactly(stable[backend]...)),
+			config := suite.Config{Store: stores.Spec{Kind: backend}, Pattern: regexp.MustCompile(exactly(stable[backend]...)),
 				Quick: true, Parallel: 2, LogDir: t.TempDir(), WorkDir: t.TempDir()}
 			harness.Must(t, common.run(t.Context(), config, report, isolated))
 			for _, name := range stable[backend] {

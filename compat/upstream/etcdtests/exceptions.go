@@ -32,7 +32,7 @@ type exception struct {
 var (
 	withoutRaft = append([]harness.Kind{harness.Memory}, harness.SQLBackends...)
 	onKeelson   = harness.Backends
-	everywhere  = harness.EtcdAndBackends
+	everywhere  = append([]harness.Kind{harness.Program}, harness.EtcdAndBackends...)
 )
 
 // exceptions lists every test that need not pass, apart from those that needsRaft detects. The first match counts.

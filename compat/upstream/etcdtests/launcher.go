@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
 	"keelson/compat/upstream/netns"
 	"keelson/compat/upstream/suite"
 )
@@ -51,7 +52,7 @@ type launcher struct {
 }
 
 func newLauncher(ctx context.Context, p testPackage, config suite.Config, isolated bool) (*launcher, error) {
-	source, err := suite.ModuleDir(ctx, "etcd_tests", "go.etcd.io/etcd/tests/v3")
+	source, err := builder.ModuleDir(ctx, "etcd_tests", "go.etcd.io/etcd/tests/v3")
 	// The tests change their working directory.
 	absolute := func(path string, lookupErr error) string {
 		path, absErr := filepath.Abs(path)
@@ -59,13 +60,11 @@ func newLauncher(ctx context.Context, p testPackage, config suite.Config, isolat
 		return path
 	}
 	tools := map[string]string{}
-	for _, name := range p.Tools(config.Backend) {
+	for _, name := range p.Tools(config.Store.Kind) {
 		tools[name] = absolute(harness.Tool(name))
 	}
-	server := tools["etcd"]
-	if config.Backend != harness.Etcd {
-		server = absolute(harness.KeelsonBinary())
-	}
+	server, flags, commandErr := config.Store.Command()
+	server = absolute(server, commandErr)
 	script := filepath.Join(config.WorkDir, "wrapper.sh")
 	if err = errors.Join(err, os.WriteFile(script, wrapper, 0o755)); err != nil {
 		return nil, err
@@ -78,19 +77,22 @@ func newLauncher(ctx context.Context, p testPackage, config suite.Config, isolat
 		l.links["etcd-last-release"] = path
 	}
 	database := ""
-	if config.Backend.Remote() {
+	if config.Store.Kind.Remote() {
 		if database, err = l.startDatabase(); err != nil {
 			l.close()
 			return nil, err
 		}
 	}
-	l.settings = fmt.Sprintf("%s\n%s\n%s\n%s\n%t\n", server, tools["etcd"], config.Backend, database, p.instances)
+	l.settings = fmt.Sprintf("%s\n%s\n%s\n%s\n%t\n", server, tools["etcd"], config.Store.Kind, database, p.instances)
+	for _, flag := range flags {
+		l.settings += flag + "\n"
+	}
 	return l, nil
 }
 
 // startDatabase returns a URL with a Unix socket, which is reachable from every network namespace.
 func (l *launcher) startDatabase() (url string, err error) {
-	server, err := harness.NewDatabase(l.config.Backend)
+	server, err := harness.NewDatabase(l.config.Store.Kind)
 	if err != nil {
 		return "", err
 	}

@@ -97,7 +97,7 @@ func (p testPackage) run(ctx context.Context, config suite.Config, report suite.
 
 	var together, alone []*test
 	for _, name := range selected {
-		t := newTest(name, config.Backend)
+		t := newTest(name, config.Store.Kind)
 		if result, known := t.resultWithoutRunning(isolated); known {
 			report.Result(result)
 		} else if !isolated || runAlone.has(name) {

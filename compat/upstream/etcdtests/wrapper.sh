@@ -2,15 +2,16 @@
 # The "etcd" that etcd's tests start. They clear the environment, so the settings are in a file beside this one.
 set -eu
 dir=${0%/*}
-{ read -r server && read -r etcd && read -r backend && read -r database && read -r instances; } <"$dir/settings"
+{ read -r server && read -r etcd && read -r backend && read -r database && read -r instances && mapfile -t flags; } <"$dir/settings"
 
 case ${1:-} in
   grpc-proxy | gateway) exec "$etcd" "$@" ;;
   --version) exec "$server" "$@" ;;
 esac
 : >"$dir/started"
+set -- "$@" "${flags[@]}"
 case $backend in
-  etcd) exec "$server" "$@" ;;
+  etcd | program) exec "$server" "$@" ;;
   native) exec "$server" "$@" --upgrade-cluster-version ;;
   sqlite | memory) exec "$server" "$@" --backend="$backend" ;;
 esac

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
 	"keelson/compat/upstream/suite"
 )
 
@@ -29,7 +30,7 @@ func TestFocusMatchesExactlyTheSelection(t *testing.T) {
 }
 
 func TestRealNodesRunAllSpecsButOne(t *testing.T) {
-	module := harness.MustValue(suite.ModuleDir(t.Context(), toolsManifest, "k8s.io/kubernetes"))(t)
+	module := harness.MustValue(builder.ModuleDir(t.Context(), toolsManifest, "k8s.io/kubernetes"))(t)
 	upstream := harness.MustValue(readUpstreamSpecs(module))(t)
 	onRealNodes := realNodeSpecs(upstream)
 	if len(upstream) != 462 || len(onRealNodes) != 461 {

@@ -16,7 +16,10 @@ import (
 	"strings"
 
 	"keelson/compat/harness"
+	"keelson/compat/harness/builder"
+	"keelson/compat/harness/kwok"
 	"keelson/compat/localkube"
+	"keelson/compat/stores"
 	"keelson/compat/upstream/netns"
 	"keelson/compat/upstream/suite"
 )
@@ -26,8 +29,7 @@ const toolsManifest = "kube_conformance"
 // Suite implements suite.Suite.
 type Suite struct {
 	RealNodes  bool
-	WatchCache bool  // kube-apiserver's --watch-cache
-	External   Store // the store of the backend suite.External, after Normalize
+	WatchCache bool // kube-apiserver's --watch-cache
 }
 
 func (*Suite) Name() string { return "kubernetes" }
@@ -64,12 +66,12 @@ func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Repor
 			return err
 		}
 	}
-	if config.Backend != suite.External {
+	if config.Store.Kind != stores.External {
 		return runWorker(ctx, workspace, j, report)
 	}
-	return withExternalStore(ctx, s.External, report, func(ctx context.Context, store Store) error {
-		j.External = store
-		tunnel, err := startTunnel(filepath.Join(workspace.Dir, tunnelSocket), store.addresses())
+	return stores.WithOwnPrefix(ctx, config.Store.Access, report.Logf, func(store stores.Access) error {
+		j.Store.Access = store
+		tunnel, err := startTunnel(filepath.Join(workspace.Dir, tunnelSocket), store.Addresses())
 		if err != nil {
 			return err
 		}
@@ -80,8 +82,8 @@ func (s *Suite) Run(ctx context.Context, config suite.Config, report suite.Repor
 
 // plan announces the selected specs, and returns a job with those that can run.
 func (s *Suite) plan(ctx context.Context, config suite.Config, report suite.Reporter) (j job, err error) {
-	j = job{Backend: config.Backend, RealNodes: s.RealNodes, WatchCache: s.WatchCache, LogDir: config.LogDir}
-	if j.KubernetesModule, err = suite.ModuleDir(ctx, toolsManifest, "k8s.io/kubernetes"); err != nil {
+	j = job{Store: config.Store, RealNodes: s.RealNodes, WatchCache: s.WatchCache, LogDir: config.LogDir}
+	if j.KubernetesModule, err = builder.ModuleDir(ctx, toolsManifest, "k8s.io/kubernetes"); err != nil {
 		return j, err
 	}
 	upstream, err := readUpstreamSpecs(j.KubernetesModule)
@@ -92,12 +94,12 @@ func (s *Suite) plan(ctx context.Context, config suite.Config, report suite.Repo
 	specs, qualifier, parallel := realNodeSpecs(upstream), "on real nodes with rebuilt images", 12
 	if !s.RealNodes {
 		specs, qualifier, parallel = simulatedNodeSpecs(), "on simulated nodes", 16
-		j.KWOKModule, err = suite.ModuleDir(ctx, toolsManifest, "sigs.k8s.io/kwok")
+		j.KWOKStages, err = kwok.StagesDir(ctx)
 	}
 	selected := selectSpecs(specs, config)
 	report.Plan(suite.Plan{Tests: selected, Total: len(upstream), Qualifier: qualifier})
 	for _, name := range selected {
-		if config.Backend == suite.External && !s.External.Compact && strings.Contains(name, compactionSpec) {
+		if config.Store.Kind == stores.External && !config.Store.Access.Compact && strings.Contains(name, compactionSpec) {
 			report.Result(suite.Result{Name: name, Outcome: suite.NotApplicable,
 				Reason: "needs --allow-compaction, which affects all keys in the store"})
 		} else {

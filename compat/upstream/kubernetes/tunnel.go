@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"time"
 )
 
 const tunnelSocket = "store.sock"
@@ -37,7 +38,7 @@ func startTunnel(socket string, addresses []string) (io.Closer, error) {
 
 // forward copies bytes in both directions until either side closes its connection.
 func forward(w http.ResponseWriter, address string) {
-	store, err := net.DialTimeout("tcp", address, requestTimeout)
+	store, err := net.DialTimeout("tcp", address, 30*time.Second)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return

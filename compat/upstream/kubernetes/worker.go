@@ -11,8 +11,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"keelson/compat/harness"
 	"keelson/compat/localkube"
+	"keelson/compat/stores"
 	"keelson/compat/upstream/netns"
 	"keelson/compat/upstream/suite"
 )
@@ -22,13 +22,12 @@ const WorkerArgument = "internal-kubernetes-worker"
 
 // job is the worker's standard input, as JSON.
 type job struct {
-	Backend                      harness.Kind
-	External                     Store // if that is the backend; reached through the tunnel
+	Store                        stores.Spec // an external one is reached through the tunnel
 	RealNodes, WatchCache        bool
 	Specs                        []string
 	Parallel                     int
 	LogDir                       string
-	KubernetesModule, KWOKModule string // directories of their source
+	KubernetesModule, KWOKStages string // directories of source
 }
 
 func (j job) logFile(name string) string { return filepath.Join(j.LogDir, name+".log") }
@@ -93,20 +92,20 @@ func work() error {
 		return err
 	}
 	ctx, supervisor := localkube.Supervise(context.Background(), j.LogDir)
-	if j.Backend == suite.External {
+	if j.Store.Kind == stores.External {
 		egress := localkube.Path("egress.yaml")
 		if err := os.WriteFile(egress, fmt.Appendf(nil, egressConfig, localkube.Path(tunnelSocket)), 0o600); err != nil {
 			return err
 		}
-		return runCluster(ctx, supervisor, j, append(j.External.apiServerFlags(), "--egress-selector-config-file="+egress))
+		return runCluster(ctx, supervisor, j, append(j.Store.Access.APIServerFlags(), "--egress-selector-config-file="+egress))
 	}
-	send(event{Progress: fmt.Sprintf("starting %s", j.Backend)})
-	local, err := supervisor.StartStore(j.Backend)
+	send(event{Progress: fmt.Sprintf("starting %s", j.Store.Name())})
+	local, err := supervisor.StartStore(j.Store)
 	if err != nil {
 		return err
 	}
-	store := Store{Endpoints: local.Endpoints(), Prefix: "/registry", Compact: true}
-	if err := runCluster(ctx, supervisor, j, store.apiServerFlags()); err != nil {
+	store := stores.Access{Endpoints: local.Endpoints(), Prefix: "/registry", Compact: true}
+	if err := runCluster(ctx, supervisor, j, store.APIServerFlags()); err != nil {
 		return err
 	}
 	return local.CheckEncryption()

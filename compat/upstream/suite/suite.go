@@ -8,10 +8,8 @@ import (
 
 	"keelson/compat/harness"
 	"keelson/compat/localkube"
+	"keelson/compat/stores"
 )
-
-// External is the backend of a run against an existing store (--endpoints).
-const External harness.Kind = "external"
 
 // Suite is one upstream test suite.
 type Suite interface {
@@ -29,7 +27,7 @@ type Suite interface {
 
 // Config holds the settings that all suites share.
 type Config struct {
-	Backend  harness.Kind   // Native, SQLite, Postgres, MySQL, Memory, Etcd, Kine or External
+	Store    stores.Spec
 	Pattern  *regexp.Regexp // selects tests by name; nil selects all
 	Quick    bool           // leave out slow tests
 	Parallel int            // tests that run at once; 0 is the suite's default

@@ -1,14 +1,9 @@
-package kubernetes
+package stores
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,27 +11,21 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
-	"keelson/compat/upstream/suite"
 )
-
-type testReporter struct{ *testing.T }
-
-func (testReporter) Plan(suite.Plan)     {}
-func (testReporter) Result(suite.Result) {}
 
 func TestInterruptedRunDeletesOnlyItsOwnKeys(t *testing.T) {
 	certs := harness.MutualTLS(t)
 	server := harness.Start(t, harness.Options{Kind: harness.Memory, TLS: certs})
 	client := harness.Connect(t, server)
-	external := Store{Endpoints: []string{server.Address()}, CAFile: certs.CAFile, CertFile: certs.ClientCert, KeyFile: certs.ClientKey}
+	external := Access{Endpoints: []string{server.Address()}, CAFile: certs.CAFile, CertFile: certs.ClientCert, KeyFile: certs.ClientKey}
 	harness.Must(t, external.Normalize())
 
 	var others []string // sorted
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	err := withExternalStore(ctx, external, testReporter{t}, func(ctx context.Context, store Store) error {
-		if !slices.Contains(store.apiServerFlags(), "--etcd-compaction-interval=0") {
-			t.Errorf("compaction is on by default: %q", store.apiServerFlags())
+	err := WithOwnPrefix(ctx, external, t.Logf, func(store Access) error {
+		if !slices.Contains(store.APIServerFlags(), "--etcd-compaction-interval=0") {
+			t.Errorf("compaction is on by default: %q", store.APIServerFlags())
 		}
 		others = []string{DefaultPrefix + "/0-another-run/a", store.Prefix + "0", "/registry/a"}
 		keys := slices.Clone(others)
@@ -84,34 +73,5 @@ func TestCleanupStopsOnAFaultyStore(t *testing.T) {
 		if err := deletePrefix(frozenList{client, page}, prefix); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", prefix, err, want)
 		}
-	}
-}
-
-func TestTunnelReachesOnlyTheStore(t *testing.T) {
-	store, other := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
-	defer store.Close()
-	defer other.Close()
-	socket := filepath.Join(t.TempDir(), tunnelSocket)
-	tunnel, err := startTunnel(socket, []string{store.Listener.Addr().String()})
-	harness.Must(t, err)
-	defer tunnel.Close()
-
-	expect := func(connection net.Conn, request string, status int) {
-		_, err := fmt.Fprintf(connection, "%s HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", request)
-		harness.Must(t, err)
-		response, err := http.ReadResponse(bufio.NewReader(connection), nil)
-		harness.Must(t, err)
-		if response.StatusCode != status {
-			t.Fatalf("%s: got %s, want %d", request, response.Status, status)
-		}
-	}
-	for server, status := range map[*httptest.Server]int{store: http.StatusOK, other: http.StatusForbidden} {
-		connection, err := net.Dial("unix", socket)
-		harness.Must(t, err)
-		expect(connection, "CONNECT "+server.Listener.Addr().String(), status)
-		if server == store {
-			expect(connection, "GET /", http.StatusNotFound)
-		}
-		harness.Must(t, connection.Close())
 	}
 }

@@ -1,32 +1,27 @@
-package main
+package figures
 
 import (
-	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"keelson/compat/harness"
 )
 
-// origin says what was measured, where and how. A field that cannot be determined is empty.
-type origin struct {
-	Version   string  `json:"version,omitempty"`
-	Commit    string  `json:"commit,omitempty"` // of the checkout, with -dirty if it had changes
+// Origin says what was measured, where and how. A field that cannot be determined is empty.
+type Origin struct {
+	Version   string  `json:"version,omitempty"` // of Keelson
+	Commit    string  `json:"commit,omitempty"`  // of the checkout, with -dirty if it had changes
 	Processor string  `json:"processor,omitempty"`
 	MemoryGiB float64 `json:"memory_gib,omitempty"`
-	Command   string  `json:"command,omitempty"` // without the flags that name local paths
+	Command   string  `json:"command,omitempty"`
 }
 
-func currentOrigin() origin {
-	o := origin{Command: "./dev bench"}
-	flag.Visit(func(f *flag.Flag) {
-		if f.Name != "json" && f.Name != "dir" {
-			o.Command += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
-		}
-	})
+// CurrentOrigin describes this checkout and machine.
+func CurrentOrigin(command string) Origin {
+	o := Origin{Command: command}
 	if binary, err := harness.KeelsonBinary(); err == nil {
 		text, _ := exec.Command(binary, "--version").Output()
 		o.Version = firstGroup(`(?i)keelson\D*(\d\S*)`, text)
@@ -36,8 +31,8 @@ func currentOrigin() origin {
 	text, _ = os.ReadFile("/proc/cpuinfo")
 	o.Processor = firstGroup(`model name\s*: (.*)`, text)
 	text, _ = os.ReadFile("/proc/meminfo")
-	if mebibytes, err := statusMiB(string(text), "MemTotal"); err == nil {
-		o.MemoryGiB = mebibytes / 1024
+	if kibibytes, err := strconv.ParseFloat(firstGroup(`MemTotal:\s*(\d+)`, text), 64); err == nil {
+		o.MemoryGiB = kibibytes / (1 << 20)
 	}
 	return o
 }

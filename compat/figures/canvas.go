@@ -1,4 +1,4 @@
-package main
+package figures
 
 import (
 	"fmt"
@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
+// The width of every image, and the space at its edges, in pixels.
 const (
-	plotWidth  = 760
-	plotMargin = 16
+	PlotWidth  = 760
+	PlotMargin = 16
 )
 
 // A plot brings its own background, because the page's theme need not be the one that the browser reports. The two
@@ -22,28 +23,29 @@ text{font:13px system-ui,sans-serif;fill:var(--ink)}
 .ours,.theirs{fill:none;stroke-width:2;stroke-linejoin:round;stroke-linecap:round}
 .ours{stroke:var(--ours)}.theirs{stroke:var(--theirs);stroke-dasharray:5 4}`
 
-type point struct{ x, y float64 }
+// Canvas collects the elements of an SVG image. Their classes are those of plotStyle.
+type Canvas struct{ body strings.Builder }
 
-// canvas collects the elements of an SVG image.
-type canvas struct{ body strings.Builder }
-
-func (c *canvas) element(format string, arguments ...any) {
+// Element adds markup, which it does not escape.
+func (c *Canvas) Element(format string, arguments ...any) {
 	_, _ = fmt.Fprintf(&c.body, format+"\n", arguments...)
 }
 
-func (c *canvas) text(class string, at point, text string) {
+// Text adds a line of text.
+func (c *Canvas) Text(class string, x, y float64, text string) {
 	if class != "" {
 		class = fmt.Sprintf(` class="%s"`, class)
 	}
-	c.element(`<text%s x="%.1f" y="%.1f">%s</text>`, class, at.x, at.y, html.EscapeString(text))
+	c.Element(`<text%s x="%.1f" y="%.1f">%s</text>`, class, x, y, html.EscapeString(text))
 }
 
-func (c *canvas) line(class string, from, to point) {
-	c.element(`<line class="%s" x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f"/>`, class, from.x, from.y, to.x, to.y)
+// Line adds a straight line.
+func (c *Canvas) Line(class string, x1, y1, x2, y2 float64) {
+	c.Element(`<line class="%s" x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f"/>`, class, x1, y1, x2, y2)
 }
 
-// image gives the SVG file. The description is for screen readers, and states the figures.
-func (c *canvas) image(title, description string, height float64) string {
+// Image gives the SVG file. The description is for screen readers, and states the figures.
+func (c *Canvas) Image(title, description string, height float64) string {
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%.0[2]f" viewBox="0 0 %[1]d %.0[2]f" role="img" aria-labelledby="title desc">
 <title id="title">%[3]s</title>
 <desc id="desc">%[4]s</desc>
@@ -53,5 +55,5 @@ func (c *canvas) image(title, description string, height float64) string {
 <rect class="paper" width="100%%" height="100%%" rx="6"/>
 <text class="title" x="%[6]d" y="26">%[3]s</text>
 %[7]s</svg>
-`, plotWidth, height, html.EscapeString(title), html.EscapeString(description), plotStyle, plotMargin, c.body.String())
+`, PlotWidth, height, html.EscapeString(title), html.EscapeString(description), plotStyle, PlotMargin, c.body.String())
 }

@@ -1,4 +1,4 @@
-package kubernetes
+package stores
 
 import (
 	"context"
@@ -14,8 +14,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
-
-	"keelson/compat/upstream/suite"
 )
 
 const (
@@ -24,28 +22,28 @@ const (
 	deleteAttempts = 3
 )
 
-// withExternalStore calls `run` with a unique key prefix in an existing store. It then deletes the keys under
-// that prefix, even if ctx was cancelled.
-func withExternalStore(ctx context.Context, store Store, report suite.Reporter, run storeFunc) error {
+// WithOwnPrefix calls `run` with a unique key prefix in an existing store. It then deletes the keys under that
+// prefix, even if ctx was cancelled. `run` must have stopped writing when it returns.
+func WithOwnPrefix(ctx context.Context, store Access, logf func(string, ...any), run func(Access) error) error {
 	store.Prefix = path.Join(store.Prefix, strings.ToLower(rand.Text()))
 	prefix := store.Prefix + "/"
-	client, err := connect(ctx, store)
+	client, err := Connect(ctx, store)
 	if err != nil {
-		return fmt.Errorf("cannot read %s at %s: %w; check --endpoints, the TLS flags and --key-prefix",
+		return fmt.Errorf("cannot read %s at %s: %w; check the URL, the TLS flags and --key-prefix",
 			prefix, strings.Join(store.Endpoints, ","), err)
 	}
 	defer client.Close()
-	report.Logf("using the key prefix %s", prefix)
-	runErr := run(ctx, store)
-	report.Logf("deleting the keys under %s", prefix)
+	logf("using the key prefix %s", prefix)
+	runErr := run(store)
+	logf("deleting the keys under %s", prefix)
 	if err = deletePrefix(client, prefix); err != nil {
 		err = fmt.Errorf("cannot delete this run's keys: %w; run `etcdctl del --prefix %s`", err, prefix)
 	}
 	return errors.Join(runErr, err)
 }
 
-// connect returns a client once a read under the store's prefix has succeeded.
-func connect(ctx context.Context, store Store) (client *clientv3.Client, err error) {
+// Connect returns a client once a read under the store's prefix has succeeded.
+func Connect(ctx context.Context, store Access) (client *clientv3.Client, err error) {
 	config := clientv3.Config{Endpoints: store.Endpoints, Logger: zap.NewNop()}
 	if store.usesTLS() {
 		files := transport.TLSInfo{TrustedCAFile: store.CAFile, CertFile: store.CertFile, KeyFile: store.KeyFile}

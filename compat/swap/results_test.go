@@ -1,0 +1,69 @@
+package main
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestOnlyADifferenceBeyondTheSpreadsCounts(t *testing.T) {
+	for _, c := range []struct {
+		first, other []float64
+		want         verdict
+	}{
+		{[]float64{9, 10, 11}, []float64{11, 12, 13}, noDifference},
+		{[]float64{9, 10, 11}, []float64{12, 13, 14}, higher},
+		{[]float64{9, 10, 11}, []float64{6, 7, 8}, lower},
+		{[]float64{9, 10, 30}, []float64{19, 20, 21}, noDifference},
+		{[]float64{100, 100, 100}, []float64{104, 104, 104}, noDifference},
+		{[]float64{0, 0, 0}, []float64{0, 0, 0}, noDifference},
+		{[]float64{0, 0, 0}, []float64{1, 1, 1}, higher},
+		{[]float64{1, 1}, []float64{9, 9, 9}, unknown},
+	} {
+		if got := judge(newCell(c.first, ""), newCell(c.other, "")); got != c.want {
+			t.Errorf("%v against %v: got %s, want %s", c.other, c.first, got, c.want)
+		}
+	}
+}
+
+func TestReach(t *testing.T) {
+	type sent = map[storeRequest]float64
+	for name, c := range map[string]struct {
+		request request
+		sent    sent
+		want    reach
+	}{
+		"writes":                     {request{verb: "patch"}, sent{{"update", "pods"}: 100}, reachedFully},
+		"writes of another resource": {request{verb: "create"}, sent{{"create", "secrets"}: 100}, reachedNot},
+		"gets":                       {request{verb: "get"}, sent{{"get", "pods"}: 100}, reachedFully},
+		"cached gets beside deletes": {request{verb: "get", acceptsOld: true}, sent{{"get", "pods"}: 100}, reachedNot},
+		"cached lists":               {request{verb: "list"}, sent{{"list", "pods"}: 1}, reachedNot},
+		"consistent cached lists":    {request{verb: "list"}, sent{{"getCurrentResourceVersion", "pods"}: 100}, reachedForRevision},
+		"half of the lists":          {request{verb: "list"}, sent{{"list", "pods"}: 50}, reachedPartly},
+	} {
+		c.request.resource = "pods"
+		if got := reachOf(slices.Repeat([]request{c.request}, 100), c.sent, true); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAFigureThatOneStoreLacks(t *testing.T) {
+	with := func(number float64) sample {
+		return sample{groups: []measuredGroup{{byRequest, "get pods", reachedFully, []value{{requestsRow, number}, {"failed", 0}}}}}
+	}
+	rows := rowsOf([][]sample{{{}, with(1)}, {{}, with(2)}, {{}, with(4)}})
+	if len(rows) != 1 {
+		t.Fatalf("got %+v", rows)
+	}
+	r := rows[0]
+	if got := []string{r.Value(0), r.Value(1), r.Difference(1), r.Reached()}; !slices.Equal(got, []string{"-", "2 ±2", "", "yes"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestTheCommandLineHasNoPasswords(t *testing.T) {
+	got := commandLine([]string{"postgres --backend-url=postgres://me:secret@db/k?password=secret&a=b", "--", "echo", "it's", "http://a:1/b"})
+	if want := `./dev swap 'postgres --backend-url=postgres://me:xxxxx@db/k?password=xxxxx&a=b' -- echo 'it'\''s' http://a:1/b`; got != want {
+		t.Errorf("got %s", got)
+	}
+}
