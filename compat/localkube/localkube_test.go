@@ -84,6 +84,20 @@ func TestRelayHoldsNewConnectionsWhilePaused(t *testing.T) {
 	}
 }
 
+func TestEveryMemberInjectsTheFaults(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	_, supervisor := Supervise(t.Context(), t.TempDir())
+	spec := stores.Spec{Kind: harness.Native}
+	harness.Must(t, spec.UseFaults(harness.TempFile(t, "rules.yaml", "rules: [{action: fail-before, operations: write}]")))
+	store := harness.MustValue(supervisor.StartStore(spec))(t)
+	t.Cleanup(func() { harness.Must(t, store.remove()) })
+	for _, member := range store.Servers {
+		if _, err := harness.Connect(t, member).Put(t.Context(), "key", "value"); err == nil || !strings.Contains(err.Error(), "timed out") {
+			t.Errorf("a write to %s gave %v", member.Name, err)
+		}
+	}
+}
+
 func TestFailedSwapKeepsTheOldStore(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	ctx, supervisor := Supervise(t.Context(), t.TempDir())

@@ -13,15 +13,14 @@ import (
 // settleLimit bounds a wait for idleness, which a cluster with controllers may never reach.
 const settleLimit = 10 * time.Second
 
-// pids are the processes whose deferred work belongs to the workload.
-func (t *trial) pids() (pids []int) {
+// awaitIdle lets the servers finish their start.
+func (t *trial) awaitIdle() error {
+	pids := []int{t.api.Pid()}
 	if t.server != nil {
 		pids = append(pids, t.server.Pid())
 	}
-	if t.database != nil {
-		pids = append(pids, t.database.Pid())
-	}
-	return pids
+	_, err := figures.AwaitIdle(pids, 2*figures.IdleStep, settleLimit)
+	return err
 }
 
 func (t *trial) runWorkload(ctx context.Context) (s sample, err error) {
@@ -34,7 +33,7 @@ func (t *trial) runWorkload(ctx context.Context) (s sample, err error) {
 		workload = func() ([]phase, error) { return t.runPhases(steps) }
 	}
 	s.versions = t.versions(ctx)
-	if _, err := figures.AwaitIdle(append(t.pids(), t.api.Pid()), 2*figures.IdleStep, settleLimit); err != nil {
+	if err := t.awaitIdle(); err != nil {
 		return s, err
 	}
 	if err := t.startFaults(); err != nil {
@@ -86,11 +85,8 @@ func (t *trial) record(workload func() ([]phase, error)) (r recording, err error
 		return r, err
 	}
 	ended := time.Now()
-	if t.server != nil {
-		if _, err = figures.AwaitIdle(t.pids(), figures.DeferredWorkInterval, settleLimit); err != nil {
-			return r, err
-		}
-	}
+	// The same time for every store: one that waited until it is idle would count more of the controllers' requests.
+	time.Sleep(figures.DeferredWorkInterval)
 	if r.whole.after, err = t.readAfter(); err != nil {
 		return r, err
 	}

@@ -19,7 +19,7 @@ import (
 	"keelson/compat/harness"
 )
 
-const tiny = "-rounds 1 -objects 12 -callers 4 -lists 8 -watchers 2 "
+const tiny = "-rounds 1 -objects 12 -callers 4 -lists 40 -watchers 2 "
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
@@ -67,7 +67,7 @@ func TestBuiltInWorkload(t *testing.T) {
 	for verb, calls := range map[string]float64{"create": 48, "get": 48, "patch": 48, "delete": 48} {
 		r.expect(t, verb+": calls", calls, reachedFully)
 	}
-	r.expect(t, "list: calls", 8, reachedForRevision)
+	r.expect(t, "list: calls", 40, reachedForRevision)
 	r.expect(t, "watch: calls", 24, reachedOnce)
 	r.expect(t, "create leases.coordination.k8s.io: requests", 12, reachedFully)
 	for _, label := range []string{totalCPU, totalMemory, "sent to the store, MiB", "requests to the store", "get pods: p50, ms", "watch: p50, ms"} {
@@ -100,7 +100,7 @@ func TestListsReachARunningStoreWithoutTheCache(t *testing.T) {
 	client := harness.Connect(t, server)
 	harness.MustValue(client.Put(t.Context(), "/registry/pods/theirs/web", "value"))(t)
 	r := run(t, tiny+fmt.Sprintf("-watch-cache=false '%s %s'", server.ClientURL, strings.Join(files.ClientFlags(), " ")))
-	r.expect(t, "list: calls", 8, reachedFully)
+	r.expect(t, "list: calls", 40, reachedFully)
 	r.expect(t, "watch: calls", 24, reachedFully)
 	if bytes := r.find(t, "list: bytes from the store per call").Cells[0].Median; bytes < 12*200 {
 		t.Errorf("a list of 12 objects took %v bytes from the store", bytes)

@@ -138,7 +138,7 @@ SUITES = [
     Suite("archive", 90, ("etcd-3.6", "etcdctl"), packages=(*PACKAGING, *VENV, "qemu-user"), targets=(), archive="release",
           parallel=4, selections=(Selection("archive/...", "-skip=^TestArm64$"), Selection("conformance", _only("Archive")))),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
-    Suite("localkube", 10, ("etcdutl",), packages=("procps",)),
+    Suite("localkube", 10, ("etcdutl",), packages=("procps",), targets=("installed", "keelson-lab")),
     Suite("nodes", 2400, (*ETCD_CLI, "kine", "kubeadm", "helm"), packages=PACKAGING, parallel=2, timeout=7200, prove_only=True),
     Suite("scale", 60, (*ETCD_CLI, "kube-apiserver"), parallel=3),
     Suite("cold", 70, (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
