@@ -131,6 +131,20 @@ func TestAnAbandonedWriteDoesNotOvertakeALaterOne(t *testing.T) {
 	}
 }
 
+func TestAbandonedRequestsDoNotFillTheMemory(t *testing.T) {
+	t.Parallel()
+	server := startLab(t, harness.Options{Kind: harness.Memory})
+	client := harness.Connect(t, server.Server)
+	server.use("name: forever, action: delay, duration: 1h")
+	abandoned, abandon := context.WithCancel(t.Context())
+	go func() { _, _ = client.Put(abandoned, pod, "value") }()
+	harness.Await(t, "the write to be delayed", func() bool { return server.faults("delay", "forever") == 1 })
+	abandon()
+	// The server counts a call when it ends it, and frees its request then.
+	ended := regexp.MustCompile(`grpc_server_handled_total{grpc_code="Canceled",grpc_method="Put".*} 1`)
+	harness.Await(t, "the call to end", func() bool { return ended.MatchString(harness.MustValue(server.Metrics())(t)) })
+}
+
 func TestTheSeedRepeatsTheFaults(t *testing.T) {
 	t.Parallel()
 	failures := func(seed int) (failed []int) {

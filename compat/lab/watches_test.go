@@ -89,6 +89,18 @@ func TestAHeldWatchLeavesOtherStreamsAndReadsCurrent(t *testing.T) {
 	harness.Must(t, server.Stop())
 }
 
+func TestTheLogNamesTheSelectedEvent(t *testing.T) {
+	t.Parallel()
+	server := startLab(t, harness.Options{Kind: harness.Memory})
+	client := harness.Connect(t, server.Server)
+	first, _ := putMany(t, client, 3, "value")
+	selected := harness.MustValue(client.Put(t.Context(), secret, "value"))(t).Header.Revision
+	_, last := putMany(t, client, 3, "value")
+	server.use("action: hold-watch, duration: 1ms, resource: secrets")
+	expectRevisions(t, client.Watch(t.Context(), "/", clientv3.WithPrefix(), clientv3.WithRev(first)), first, last)
+	harness.Must(t, server.AwaitLog(fmt.Sprintf(`"key":%q,"revision":%d,`, secret, selected), harness.Timeout))
+}
+
 func TestAnEndedWatchResumesWithoutAGap(t *testing.T) {
 	t.Parallel()
 	onEveryBackend(t, func(t *testing.T, server lab) {

@@ -126,10 +126,9 @@ WatchEvents watch_events(const std::string& response) {
   etcdserverpb::WatchResponse parsed;
   if (!parsed.ParseFromString(response) || parsed.events().empty()) return {};
   WatchEvents out;
-  out.revision = parsed.events(0).kv().mod_revision();
   out.is_fragment = parsed.fragment();
   for (const mvccpb::Event& event : parsed.events())
-    out.accesses.push_back({operation_of(event), event.kv().key()});
+    out.accesses.push_back({operation_of(event), event.kv().key(), event.kv().mod_revision()});
   return out;
 }
 

@@ -26,7 +26,6 @@ std::optional<Revision> txn_commit(const std::string& response);
 
 struct WatchEvents {
   std::vector<Access> accesses;
-  Revision revision = 0;     // of the first event
   bool is_fragment = false;  // the next response continues this one
 };
 WatchEvents watch_events(const std::string& response);

@@ -59,8 +59,8 @@ std::optional<base::Duration> Injector::inject(Action action, const Subject& sub
     active.faults->add();
     KEELSON_LOG(logger_, kInfo, "injected a fault", {"rule", active.rule.name},
                 {"action", name_of(action)}, {"operation", name_of(access->operation)},
-                {"key", base::printable(access->key)}, {"revision", revision},
-                {"duration", *duration});
+                {"key", base::printable(access->key)},
+                {"revision", access->event_revision.value_or(revision)}, {"duration", *duration});
     total = total.value_or(base::Duration(0)) + *duration;
     if (!has_duration(action)) break;
   }

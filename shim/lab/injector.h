@@ -25,7 +25,8 @@ class Injector {
   bool has_rules(Action action) const;
   bool selects(Action action, const Subject& subject) const;
   // Lets the rules of this action decide on the subject. Nothing if none fires. Otherwise the sum
-  // of their durations; of an action without a duration, only the first rule fires.
+  // of their durations; of an action without a duration, only the first rule fires. The log gets
+  // the revision of the selected event, or else `revision`.
   std::optional<base::Duration> inject(Action action, const Subject& subject, Revision revision);
 
  private:

@@ -15,6 +15,8 @@
 namespace keelson::lab {
 namespace {
 
+constexpr base::Duration kCancellationCheckInterval = std::chrono::milliseconds(500);
+
 struct KvMethod {
   std::string_view path;
   std::vector<Access> (*accesses)(std::string_view request);
@@ -26,6 +28,24 @@ constexpr KvMethod kKvMethods[] = {{"/etcdserverpb.KV/Range", range_accesses, nu
                                    {"/etcdserverpb.KV/Put", put_accesses, put_commit},
                                    {"/etcdserverpb.KV/DeleteRange", delete_accesses, delete_commit},
                                    {"/etcdserverpb.KV/Txn", txn_accesses, txn_commit}};
+
+using Job = absl::AnyInvocable<void(base::JobStatus) &&>;
+
+// Runs the job early if the call is cancelled. Otherwise a client that retries would fill the
+// memory with the requests that it has given up.
+void run_when_due(const Context& context, transport::CallPtr call, base::MonotonicTime due,
+                  Job job) {
+  const base::Duration left = due - context.services.clock.now();
+  const bool is_last_step = left <= kCancellationCheckInterval;
+  context.timers.post({.delay = std::clamp(left, base::Duration(0), kCancellationCheckInterval)},
+                      [context, call = std::move(call), due, is_last_step,
+                       job = std::move(job)](base::JobStatus status) mutable {
+                        const bool is_over =
+                            is_last_step || status != base::JobStatus::kRun || call->cancelled();
+                        if (is_over) return std::move(job)(status);
+                        run_when_due(context, std::move(call), due, std::move(job));
+                      });
+}
 
 // Calls `serve` now or after a delay, unless the call fails first.
 void apply_faults_before(const Context& context, const transport::CallPtr& call,
@@ -41,7 +61,7 @@ void apply_faults_before(const Context& context, const transport::CallPtr& call,
     std::move(serve)();
   };
   if (!delay) return proceed(base::JobStatus::kRun);
-  context.timers.post({.delay = *delay}, std::move(proceed));
+  run_when_due(context, call, context.services.clock.now() + *delay, std::move(proceed));
 }
 
 // A write that a fail-after rule selects. The rule decides only once the write has committed, so

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/base/ids.h"
 #include "api/base/random.h"
 #include "shim/lab/distribution.h"
 
@@ -46,7 +47,7 @@ inline constexpr std::string_view kCompactRevisionKey = "compact_rev_key";
 struct Access {
   Operation operation = Operation::kGet;
   std::string key;
-  friend bool operator==(const Access&, const Access&) = default;
+  std::optional<Revision> event_revision = std::nullopt;
 };
 
 // The names of a client. Each may be empty.

@@ -45,7 +45,7 @@ absl::Status read_resource(const std::string& text, std::string& out) {
     out = name;
     return absl::OkStatus();
   }
-  const bool has_group = text.find('.') != text.npos;
+  const bool has_group = std::ranges::count(text, '.') >= 2;  // a custom group has a dot too
   const bool is_lower_case =
       text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") == text.npos;
   if (!has_group || !is_lower_case) {

@@ -98,7 +98,8 @@ class FaultyWatch final : public transport::ForwardingCall {
     WatchEvents events = watch_events(response.flatten());
     const Subject subject{std::move(events.accesses), caller_};
     const auto inject = [&](Action action) {
-      return context_.injector.inject(action, subject, events.revision);
+      return context_.injector.inject(action, subject,
+                                      context_.services.store.published_revision());
     };
     if (inject(Action::kCompact)) return compact_and_disconnect();
     stream_->send_after(inject(Action::kHoldWatch).value_or(base::Duration(0)),

@@ -67,6 +67,7 @@ TEST(RuleFile, ABadRuleIsRefusedWithItsLine) {
       {"action: fail-before\n  operations: []", "line 4: operations: expected get, list"},
       {"action: fail-before\n  operations: [put]", "line 4: operations: expected get, list"},
       {"action: fail-before\n  resource: pod", "line 4: resource: expected the plural"},
+      {"action: fail-before\n  resource: deployments.app", "line 4: resource: expected the plural"},
       {"action: fail-before\n  prefix: /registry/*", "line 4: prefix: expected the start"},
       {"action: fail-before\n  caller:", "line 4: caller: expected one value"},
       {"action: fail-before\n  probability: 5", "line 4: probability: expected a number"},
