@@ -239,7 +239,7 @@ func downloadSnapshot(ctx context.Context, t *target, secrets int) error {
 
 // startAPIServer returns once one is ready, and has the Secrets in its cache.
 func startAPIServer(_ context.Context, t *target, _ int) error {
-	server, err := kube.LaunchAPIServer(t.folder, kube.StoreFlags(t.members...)...)
+	server, err := kube.LaunchAPIServer(context.Background(), t.folder, kube.StoreFlags(t.members...)...)
 	if err != nil {
 		return err
 	}

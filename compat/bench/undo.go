@@ -185,7 +185,7 @@ func (s backedUpStore) measureHistory() (seconds, peakMiB []float64, err error) 
 func (s backedUpStore) measurePause(objects int) (float64, error) {
 	const namespaces = "/api/v1/namespaces"
 	progress("deleting a namespace of %s objects", count(objects))
-	api, err := kube.LaunchAPIServer(s.Dir, kube.StoreFlags(s.Server)...)
+	api, err := kube.LaunchAPIServer(context.Background(), s.Dir, kube.StoreFlags(s.Server)...)
 	if err != nil {
 		return 0, err
 	}

@@ -201,6 +201,9 @@ func (s *Server) Start() error {
 		return errors.New("harness: already running")
 	}
 	command := append(append([]string{}, s.Before...), s.Binary)
+	if s.Kind == Program { // it may be a script, whose children Kill must end too
+		command = append([]string{"setsid"}, command...)
+	}
 	p, err := start(append(command, s.arguments()...), s.Env, s.LogFile)
 	if err != nil {
 		return err
@@ -258,6 +261,9 @@ func (s *Server) Stop() error {
 func (s *Server) Kill() {
 	if s.process == nil {
 		return
+	}
+	if s.Kind == Program {
+		_ = syscall.Kill(-s.Pid(), syscall.SIGKILL) // fails if its process group has ended
 	}
 	s.process.signal(syscall.SIGKILL)
 	s.process.ended(20 * time.Second)

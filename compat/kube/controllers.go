@@ -20,6 +20,8 @@ func (a *APIServer) StartControllers(lease time.Duration) (stop func(), err erro
 	}
 	command := []string{binary, "--kubeconfig=" + kubeconfig, "--secure-port=0", "--kube-api-qps=200", "--kube-api-burst=400",
 		"--service-account-private-key-file=" + a.server.path("sa.key"), "--root-ca-file=" + a.server.path("certs/apiserver.crt"),
+		// The API server would refuse its bundle again and again, because that file has a certificate that is no CA's.
+		"--controllers=*,-kube-apiserver-serving-clustertrustbundle-publisher-controller",
 		"--flex-volume-plugin-dir=" + a.server.path("volume-plugins")} // it would create the default on the host
 	stop, err = harness.KeepRunning(append(command, LeaderElectionFlags(lease)...), a.server.path("controllers.log"))
 	if err != nil {

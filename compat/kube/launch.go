@@ -25,13 +25,14 @@ type APIServer struct {
 // those of StoreFlags do.
 func StartAPIServer(t testing.TB, flags ...string) *APIServer {
 	t.Helper()
-	a := harness.MustValue(LaunchAPIServer(t.TempDir(), flags...))(t)
+	a := harness.MustValue(LaunchAPIServer(context.Background(), t.TempDir(), flags...))(t)
 	t.Cleanup(a.Kill)
 	return a
 }
 
 // LaunchAPIServer is StartAPIServer outside a test. The server keeps its files in `folder`, and runs until Kill.
-func LaunchAPIServer(folder string, flags ...string) (*APIServer, error) {
+// Cancelling ctx ends only the start.
+func LaunchAPIServer(ctx context.Context, folder string, flags ...string) (*APIServer, error) {
 	of := newest
 	of.flags = slices.Concat(of.flags, flags)
 	server, err := newAPIServer(of, folder)
@@ -40,6 +41,7 @@ func LaunchAPIServer(folder string, flags ...string) (*APIServer, error) {
 	}
 	a := &APIServer{server, newClient(server.url())}
 	if err = server.start(); err == nil {
+		defer context.AfterFunc(ctx, a.Kill)()
 		err = server.awaitReady(a.client)
 	}
 	if err != nil {

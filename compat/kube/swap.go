@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 )
@@ -75,7 +76,14 @@ func (t *trial) calls(n int, call func(i int) error) func() ([]time.Duration, er
 // isTransient is whether a fault of the store can have caused the error.
 func isTransient(err error) bool {
 	answer, answered := errors.AsType[*apiError](err)
-	return answered && (answer.code >= 500 || answer.code == http.StatusTooManyRequests || answer.code == http.StatusGone)
+	return answered && (IsServerFailure(answer.code, answer.body) || answer.code == http.StatusGone)
+}
+
+// IsServerFailure is whether a response reports a fault or an overload of the API server or its store. Admission
+// plugins pass a store's error on as Forbidden.
+func IsServerFailure(code int, message string) bool {
+	isStoreError := code == http.StatusForbidden && strings.Contains(message, "etcdserver: ")
+	return code >= 500 || code == http.StatusTooManyRequests || isStoreError
 }
 
 // repeat makes a call until it succeeds. A failed write may have committed; a repeat then gets the status `done`.

@@ -10,7 +10,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"keelson/compat/kube"
 )
 
 // The audit log has the time of every request to the microsecond, which the API server's histograms do not. The policy
@@ -43,14 +46,21 @@ type request struct {
 	received time.Time
 	took     time.Duration
 	failed   bool // by a fault or an overload of the server
+	refused  bool // before the API server needed the store
 	// acceptsOld is whether it names a resource version, which lets the watch cache answer a get.
 	acceptsOld bool
 }
 
+var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity,
+	http.StatusTooManyRequests}
+
 type auditEvent struct {
-	Verb, RequestURI                         string
-	ObjectRef                                struct{ Resource, APIGroup, Subresource string }
-	ResponseStatus                           struct{ Code int }
+	Verb, RequestURI string
+	ObjectRef        struct{ Resource, APIGroup, Subresource string }
+	ResponseStatus   struct {
+		Code    int
+		Message string
+	}
 	RequestReceivedTimestamp, StageTimestamp time.Time
 }
 
@@ -66,7 +76,8 @@ func (e auditEvent) request() request {
 	return request{
 		verb: e.Verb, resource: e.ObjectRef.Resource, name: name,
 		received: e.RequestReceivedTimestamp, took: e.StageTimestamp.Sub(e.RequestReceivedTimestamp),
-		failed:     e.ResponseStatus.Code >= 500 || e.ResponseStatus.Code == http.StatusTooManyRequests,
+		failed:     kube.IsServerFailure(e.ResponseStatus.Code, e.ResponseStatus.Message),
+		refused:    slices.Contains(refusals, e.ResponseStatus.Code),
 		acceptsOld: err == nil && uri.Query().Get("resourceVersion") != "",
 	}
 }

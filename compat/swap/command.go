@@ -34,6 +34,8 @@ func (t *trial) runCommand(ctx context.Context) error {
 		"PATH="+os.Getenv("PATH")+":"+harness.ToolsDir())
 	command.Stdout, command.Stderr = log, log
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGTERM) }
+	command.WaitDelay = 5 * time.Second // for its own cleanup
 	if err := command.Start(); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ type reading struct {
 	store, database, apiServer figures.Usage
 	storeRequests              map[storeRequest]float64
 	connections                map[string]traffic // by their local addresses
-	faults                     float64
+	faults                     map[string]float64 // by their rules
 }
 
 // readBefore and readAfter keep their own cost out of the interval between them.
@@ -109,16 +109,17 @@ func label(metric *dto.Metric, name string) string {
 	return ""
 }
 
-func injectedFaults(server *harness.Server) (total float64, err error) {
+func injectedFaults(server *harness.Server) (map[string]float64, error) {
 	page, err := server.Metrics()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	rules, err := series(page, "keelson_lab_faults_total")
+	faults := map[string]float64{}
 	for _, rule := range rules {
-		total += rule.GetUntyped().GetValue()
+		faults[label(rule, "rule")] += rule.GetUntyped().GetValue()
 	}
-	return total, err
+	return faults, err
 }
 
 var socketCounter = regexp.MustCompile(`\b(bytes_acked|bytes_received):(\d+)`)

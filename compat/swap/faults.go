@@ -15,20 +15,20 @@ const (
 	rulesRejected = "rejected the fault rules"
 )
 
-// rulesLink is the file that the store reads. It has no rules until startFaults, so that the start of the cluster neither
+// rulesFile is the file that the store reads. It has no rules until startFaults, so that the start of the cluster neither
 // fails under them nor uses up their counts.
-func (t *trial) rulesLink() string { return filepath.Join(t.dataDir, "faults.yaml") }
+func (t *trial) rulesFile() string { return filepath.Join(t.dataDir, "faults.yaml") }
 
-// startFaults returns when the user's rules apply, if there are any. Later edits of the user's file apply too.
+// startFaults returns when the user's rules apply, if there are any.
 func (t *trial) startFaults() error {
 	if t.store.FaultRules == "" {
 		return nil
 	}
-	link := t.rulesLink() + ".new"
-	if err := os.Symlink(t.store.FaultRules, link); err != nil {
+	next := t.rulesFile() + ".new"
+	if err := os.WriteFile(next, []byte(t.store.rules), 0o600); err != nil {
 		return err
 	}
-	if err := os.Rename(link, t.rulesLink()); err != nil {
+	if err := os.Rename(next, t.rulesFile()); err != nil {
 		return err
 	}
 	return harness.Poll(harness.Timeout, func() error {

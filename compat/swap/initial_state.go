@@ -29,8 +29,8 @@ const (
 )
 
 // The components of the original cluster hold these, and would keep ours waiting.
-var leaderKeys = []string{"/masterleases/", "/leases/kube-system/apiserver-", "/leases/kube-system/kube-controller-manager",
-	"/leases/kube-system/kube-scheduler"}
+var heldLeases = []string{"/masterleases/", "/leases/kube-system/apiserver-", "/leases/kube-system/kube-controller-manager",
+	"/leases/kube-system/kube-scheduler", "/leases/kube-node-lease/"}
 
 // initialState is the cluster with which every store begins.
 type initialState struct {
@@ -40,12 +40,13 @@ type initialState struct {
 
 // source is the value of -from.
 type source struct {
-	location   string // a snapshot file, or a backup's directory or URL
-	isSnapshot bool
-	revision   int64
-	prefix     string
-	point      []string // flags of `keelson restore` that choose a point of a backup
-	encryption []string // flags that Keelson's commands and its server share
+	location      string // a snapshot file, or a backup's directory or URL
+	isSnapshot    bool
+	revision      int64
+	prefix        string
+	skipHashCheck bool
+	point         []string // flags of `keelson restore` that choose a point of a backup
+	encryption    []string // flags that Keelson's commands and its server share
 }
 
 func parseSource(text string) (*source, error) {
@@ -65,6 +66,7 @@ func parseSource(text string) (*source, error) {
 	flags.SetOutput(io.Discard)
 	flags.Int64Var(&s.revision, "to-revision", 0, "")
 	flags.StringVar(&s.prefix, "etcd-prefix", registry, "")
+	flags.BoolVar(&s.skipHashCheck, "skip-hash-check", false, "")
 	lists := map[string]*[]string{"to-time": &s.point, "timeline": &s.point, "encryption-config": &s.encryption, "encryption-prefix": &s.encryption}
 	for name, list := range lists {
 		flags.Func(name, "", func(value string) error {
@@ -73,7 +75,8 @@ func parseSource(text string) (*source, error) {
 		})
 	}
 	if err := flags.Parse(words[1:]); err != nil || flags.NArg() > 0 || s.revision < 0 {
-		return nil, errors.New("the source takes --to-revision=N, --to-time, --timeline, --etcd-prefix, --encryption-config and --encryption-prefix")
+		return nil, errors.New("the source takes --to-revision=N, --to-time, --timeline, --etcd-prefix, --skip-hash-check, " +
+			"--encryption-config and --encryption-prefix")
 	}
 	return s, harness.Expect(!s.isSnapshot || len(s.point) == 0, "a snapshot has no times or timelines; pass --to-revision")
 }
@@ -89,7 +92,7 @@ func (s source) read(ctx context.Context, parent string) (initialState, error) {
 	if err != nil {
 		return initialState{}, err
 	}
-	command := []string{"migrate", "--from=snapshot:" + s.location}
+	command := []string{"migrate", "--from=snapshot:" + s.location, fmt.Sprint("--skip-hash-check=", s.skipHashCheck)}
 	if !s.isSnapshot {
 		command = append([]string{"restore", "--backup-url=" + s.location, "--bump-revision=0", "--mark-compacted=false"}, s.point...)
 		if s.revision > 0 {
@@ -125,12 +128,13 @@ func (s source) readObjects(ctx context.Context, server *harness.Server) (state 
 		for _, kv := range page.Kvs {
 			next = string(kv.Key) + "\x00"
 			kv.Key = kv.Key[len(prefix):]
-			if !slices.ContainsFunc(leaderKeys, func(start string) bool { return strings.HasPrefix(string(kv.Key), start) }) {
+			if !slices.ContainsFunc(heldLeases, func(start string) bool { return strings.HasPrefix(string(kv.Key), start) }) {
 				state.objects = append(state.objects, kv)
 			}
 		}
 	}
-	return state, harness.Expect(len(state.objects) > 0, "it has no keys under %s/; add the API server's --etcd-prefix", prefix)
+	return state, harness.Expect(len(state.objects) > 0,
+		"it has no keys under %s/ at revision %d; check --to-revision, or add the original --etcd-prefix inside -from", prefix, state.revision)
 }
 
 // copyTo creates each key as kube-apiserver does, because some stores take no other write. No key gets a lease.

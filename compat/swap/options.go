@@ -67,6 +67,7 @@ type options struct {
 type store struct {
 	stores.Spec
 	label string
+	rules string // the text of FaultRules. It is read once, so that all rounds have the same
 }
 
 func parseOptions(arguments []string) (options, error) {
@@ -124,6 +125,14 @@ func checkCommand(command []string) error {
 	return nil
 }
 
+// reservedAPIServerFlags are the starts of flags that would falsify the results, or write outside a run's own keys.
+var reservedAPIServerFlags = map[string]string{
+	"--watch-cache":  "pass -watch-cache to this command",
+	"--etcd-servers": "name each store as an argument",
+	"--etcd-prefix":  "a source takes it inside -from, and a running store takes --key-prefix",
+	"--audit-":       "the latencies come from the audit log",
+}
+
 func (o options) checkFlags(flags *flag.FlagSet) (err error) {
 	flags.Visit(func(f *flag.Flag) {
 		if len(o.command) > 0 && slices.Contains([]string{"objects", "callers", "lists", "watchers"}, f.Name) {
@@ -134,10 +143,12 @@ func (o options) checkFlags(flags *flag.FlagSet) (err error) {
 		_, dirErr := os.ReadDir(o.dir)
 		err = cmp.Or(err, dirErr)
 	}
-	// The results say what reached the store, and must know of the cache.
-	setsCache := slices.ContainsFunc(o.apiServerFlags, func(word string) bool { return strings.HasPrefix(word, "--watch-cache=") })
+	for _, word := range o.apiServerFlags {
+		for start, reason := range reservedAPIServerFlags {
+			err = cmp.Or(err, harness.Expect(!strings.HasPrefix(word, start), "-apiserver cannot have %s: %s", start, reason))
+		}
+	}
 	return cmp.Or(err,
-		harness.Expect(!setsCache, "pass -watch-cache to this command, not in -apiserver"),
 		harness.Expect(min(o.rounds, o.builtIn.Objects, o.builtIn.Callers) > 0, "-rounds, -objects and -callers must be at least 1"),
 		harness.Expect(min(o.nodes, o.builtIn.Lists, o.builtIn.Watchers) >= 0, "-nodes, -lists and -watchers must not be negative"))
 }
@@ -156,6 +167,11 @@ func parseStores(arguments []string, faults string) (parsed []store, err error) 
 		}
 		if s.Spec, err = stores.Parse(text); err == nil && faults != "" && s.FaultRules == "" {
 			err = s.UseFaults(faults)
+		}
+		if err == nil && s.FaultRules != "" {
+			var rules []byte
+			rules, err = os.ReadFile(s.FaultRules)
+			s.rules = string(rules)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("store %d: %w", i+1, err)

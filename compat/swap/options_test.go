@@ -45,6 +45,7 @@ func TestUsageErrors(t *testing.T) {
 		"-dir /missing native":                  "no such file",
 		"-faults main.go etcd native":           "only Keelson's backends",
 		"-apiserver --watch-cache=false etcd":   "pass -watch-cache",
+		"-apiserver --etcd-prefix=/a etcd":      "inside -from",
 		"-from missing.db etcd":                 "no such file",
 		"-from 'main.go --to-time=now' etcd":    "a snapshot has no times",
 		"-from '. --to=native:/elsewhere' etcd": "the source takes",

@@ -18,8 +18,8 @@ var (
 	getOperations      = []string{"get"}
 	listOperations     = []string{"list", "listStream"}
 	revisionOperations = []string{"getCurrentResourceVersion"}
-	// A write that would change nothing only reads.
-	writeOperations = []string{"create", "update", "delete", "get", "list", "listStream"}
+	// A write that would change nothing only reads, and a list of one name is a get.
+	allOperations = []string{"create", "update", "delete", "get", "list", "listStream"}
 )
 
 // reachOf compares requests of one verb with the API server's count of its own requests to the store meanwhile.
@@ -28,10 +28,10 @@ func reachOf(requests []request, storeRequests map[storeRequest]float64, watchCa
 		return reachedNot
 	}
 	verb := requests[0].verb
-	// Deletions read too, so the store's gets alone would not show that the cache has answered these.
+	// The API server counts by resource only, so other requests could be credited to those that cannot have reached it.
 	candidates := map[string]float64{} // by resource
 	for _, r := range requests {
-		if isCachedGet := verb == "get" && r.acceptsOld && watchCache; !isCachedGet {
+		if isCachedGet := verb == "get" && r.acceptsOld && watchCache; !isCachedGet && !r.refused {
 			candidates[r.resource]++
 		}
 	}
@@ -45,14 +45,14 @@ func reachOf(requests []request, storeRequests map[storeRequest]float64, watchCa
 		}
 		return reached / float64(len(requests))
 	}
-	operations := writeOperations
-	switch verb {
-	case "get":
+	operations := allOperations
+	switch {
+	case verb == "get":
 		operations = getOperations
-	case "list":
+	case verb == "list" && watchCache:
 		operations = listOperations
 	}
-	// The margins allow for the API server's own reads, and for requests that it refuses.
+	// The margins allow for the API server's own reads.
 	const few, most = 0.1, 0.9
 	switch reached := share(operations); {
 	case reached >= most:

@@ -140,6 +140,7 @@ func recordCluster(t *testing.T) *original {
 		})
 	}
 	address := harness.FreeAddress(t)
+	send(http.MethodPost, "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases", `{"metadata": {"name": "node-1"}}`)
 	send(http.MethodPost, "/api/v1/namespaces", shop)
 	send(http.MethodPost, "/apis/apps/v1/namespaces/shop/deployments", deployment)
 	send(http.MethodPost, "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", fmt.Sprintf(webhook, address))
@@ -177,7 +178,8 @@ func TestRecipeFork(t *testing.T) {
 		}
 	}
 
-	const checks = `kubectl -n shop get deployment web && kubectl get widgets.v1.example.com a && ! kubectl get widgets.v2.example.com a`
+	const checks = `kubectl -n shop get deployment web && ! kubectl -n kube-node-lease get lease node-1 &&
+  kubectl get widgets.v1.example.com a && ! kubectl get widgets.v2.example.com a`
 	run(t, fmt.Sprintf("-rounds 1 -from '%s --to-revision=%d' kine-sqlite -- sh -c '%s'", cluster.snapshot, cluster.revision, checks))
 	if calls := cluster.webhookCalls.Load(); calls > 0 {
 		t.Errorf("the copies called the original's webhooks %d times", calls)

@@ -52,10 +52,10 @@ type row struct {
 }
 
 type cell struct {
-	Rounds  []float64 `json:"rounds"` // those that had the figure
+	Rounds  []float64 `json:"rounds"` // in no fixed order
 	Median  float64   `json:"median"`
 	Spread  float64   `json:"spread"` // the largest distance of a round from the median
-	Reached reach     `json:"reached_store"`
+	Reached reach     `json:"reached_store,omitempty"`
 	Verdict verdict   `json:"difference,omitempty"` // from the first store
 }
 
@@ -108,10 +108,9 @@ func (e *experiment) summarize(rounds [][]sample) results {
 		r.BuiltIn = &e.builtIn
 	}
 	for i, s := range e.stores {
-		rules, _ := os.ReadFile(s.FaultRules) // most stores have none
 		seen := rounds[0][i].versions
 		r.Stores = append(r.Stores, storeResult{Label: s.label, Name: s.Name(), program: program{seen.store, withoutPasswords(s.Flags)},
-			Database: seen.database, FaultRules: string(rules)})
+			Database: seen.database, FaultRules: s.rules})
 	}
 	return r
 }
@@ -169,6 +168,10 @@ func rowsOf(rounds [][]sample) (rows []row) {
 	for _, key := range keys {
 		r := row{Section: key.section, Group: key.group, Figure: key.figure, Cells: make([]*cell, len(byStore[key]))}
 		for i, m := range byStore[key] {
+			// A round without such a request has no latency, but it has a count.
+			if key.figure == requestsRow || key.figure == failedRow {
+				m.numbers = append(m.numbers, make([]float64, len(rounds)-len(m.numbers))...)
+			}
 			if len(m.numbers) == 0 {
 				continue
 			}
@@ -193,12 +196,15 @@ func compareRows(a, b row) int {
 	return cmp.Compare(slices.Index(sections, a.Section), slices.Index(sections, b.Section))
 }
 
-func commonest(reaches []reach) reach {
+// commonest is empty for none.
+func commonest(reaches []reach) (most reach) {
 	counts := map[reach]int{}
 	for _, r := range reaches {
-		counts[r]++
+		if counts[r]++; counts[r] > counts[most] {
+			most = r
+		}
 	}
-	return slices.MaxFunc(reaches, func(a, b reach) int { return counts[a] - counts[b] })
+	return most
 }
 
 // largest is the highest value of any round and store.

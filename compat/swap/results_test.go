@@ -34,6 +34,7 @@ func TestReach(t *testing.T) {
 	}{
 		"writes":                     {request{verb: "patch"}, sent{{"update", "pods"}: 100}, reachedFully},
 		"writes of another resource": {request{verb: "create"}, sent{{"create", "secrets"}: 100}, reachedNot},
+		"refused writes beside gets": {request{verb: "create", refused: true}, sent{{"get", "pods"}: 100}, reachedNot},
 		"gets":                       {request{verb: "get"}, sent{{"get", "pods"}: 100}, reachedFully},
 		"cached gets beside deletes": {request{verb: "get", acceptsOld: true}, sent{{"get", "pods"}: 100}, reachedNot},
 		"cached lists":               {request{verb: "list"}, sent{{"list", "pods"}: 1}, reachedNot},
@@ -47,16 +48,20 @@ func TestReach(t *testing.T) {
 	}
 }
 
-func TestAFigureThatOneStoreLacks(t *testing.T) {
-	with := func(number float64) sample {
-		return sample{groups: []measuredGroup{{byRequest, "get pods", reachedFully, []value{{requestsRow, number}, {"failed", 0}}}}}
+func TestAListOfOneNameWithoutTheCacheIsAGet(t *testing.T) {
+	if got := reachOf([]request{{verb: "list", resource: "pods"}}, map[storeRequest]float64{{"get", "pods"}: 1}, false); got != reachedFully {
+		t.Errorf("got %q", got)
 	}
-	rows := rowsOf([][]sample{{{}, with(1)}, {{}, with(2)}, {{}, with(4)}})
-	if len(rows) != 1 {
-		t.Fatalf("got %+v", rows)
+}
+
+func TestARequestThatSomeRoundsLack(t *testing.T) {
+	values := []value{{requestsRow, 5}, {failedRow, 0}, {medianRow, 2}}
+	with := sample{groups: []measuredGroup{{byRequest, "get pods", reachedFully, values}}}
+	var got []string
+	for _, r := range rowsOf([][]sample{{{}, with}, {{}, {}}, {{}, {}}}) {
+		got = append(got, r.Figure, r.Value(0), r.Value(1), r.Difference(1), r.Reached())
 	}
-	r := rows[0]
-	if got := []string{r.Value(0), r.Value(1), r.Difference(1), r.Reached()}; !slices.Equal(got, []string{"-", "2 ±2", "", "yes"}) {
+	if want := []string{requestsRow, "0 ±0", "0 ±5", "none", "yes", medianRow, "-", "2", "", "yes"}; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -20,13 +20,15 @@ const (
 	builtInPhase section = "Phases of the built-in workload, as its clients saw them"
 )
 
-// The figures that are plotted.
+// The figures that other code looks for.
 const (
 	storeCPUPerCall = "CPU of the store per call, µs"
 	totalCPU        = "CPU of store and database, s"
 	totalMemory     = "memory of store and database, MiB"
 	totalWrites     = "disk writes of store and database, MiB"
 	requestsRow     = "requests"
+	failedRow       = "failed"
+	ruleFaultsRow   = "faults of the rule " // and its name
 	medianRow       = "p50, ms"
 	tailRow         = "p99, ms"
 	timeRow         = "time, s"
@@ -69,7 +71,11 @@ func (t *trial) groups(recorded recording) []measuredGroup {
 		byName[r.name] = append(byName[r.name], r)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		groups = append(groups, t.requestGroup(recorded.whole, byName[name]))
+		g := t.requestGroup(recorded.whole, byName[name])
+		groups = append(groups, g)
+		if g.reach != reachedNot {
+			groups[0].reach = reachedFully
+		}
 	}
 	for _, p := range recorded.phases {
 		groups = append(groups, t.phaseGroup(p, recorded.requests))
@@ -83,10 +89,7 @@ func (t *trial) hasDatabases() bool {
 
 func (t *trial) wholeGroup(r recording) measuredGroup {
 	i := r.whole
-	g := measuredGroup{section: wholeRun, reach: reachedFully}
-	if len(r.requests) == 0 {
-		g.reach = reachedNot
-	}
+	g := measuredGroup{section: wholeRun, reach: reachedNot} // until one of its requests has
 	g.add(timeRow, r.seconds())
 	g.add("requests to the API server", float64(len(r.requests)))
 	g.add("requests to the store", i.allStoreRequests())
@@ -109,8 +112,8 @@ func (t *trial) wholeGroup(r recording) measuredGroup {
 		apiServerCPU += used(busy.before.apiServer, busy.after.apiServer).CPU
 	}
 	g.add("CPU of the API server, s", apiServerCPU.Seconds())
-	if slices.ContainsFunc(t.stores, func(s store) bool { return s.FaultRules != "" }) {
-		g.add("injected faults", i.after.faults-i.before.faults)
+	for _, rule := range slices.Sorted(maps.Keys(i.after.faults)) {
+		g.add(ruleFaultsRow+rule, i.after.faults[rule]-i.before.faults[rule])
 	}
 	return g
 }
@@ -131,7 +134,7 @@ func (t *trial) requestGroup(i interval, requests []request) measuredGroup {
 		}
 	}
 	g.add(requestsRow, float64(len(requests)))
-	g.add("failed", failed)
+	g.add(failedRow, failed)
 	g.addLatencies(took)
 	return g
 }

@@ -117,10 +117,17 @@ func TestBuiltInWorkloadOutlastsFaults(t *testing.T) {
 - {action: fail-after, resource: secrets, operations: create, count: 1}
 - {action: fail-after, resource: pods, operations: delete, count: 1}
 - {action: compact, resource: configmaps, operations: update, count: 1}
-- {action: fail-before, resource: namespaces, operations: create}`) // the start would need these
-	r := run(t, tiny+"-faults "+rules+" sqlite")
+- {action: fail-before, resource: namespaces, operations: create}
+- {action: fail-before, resource: limitranges, operations: list, count: 2}`)
+	r := run(t, tiny+"-watch-cache=false -faults "+rules+" sqlite")
 	r.expect(t, "create secrets: failed", 3, reachedFully)
-	r.expect(t, "injected faults", 5, reachedFully)
+	// Admission lists the limit ranges for a pod. Only the start of the cluster creates namespaces.
+	for rule, faults := range map[string]float64{"line-2": 2, "line-3": 1, "line-4": 1, "line-5": 1, "line-6": 0, "line-7": 2} {
+		r.expect(t, ruleFaultsRow+rule, faults, reachedFully)
+	}
+	if notes := strings.Join(r.notes(), " "); strings.Count(notes, "no fault") != 1 || !strings.Contains(notes, "line-6") {
+		t.Errorf("the notes are %q", notes)
+	}
 }
 
 func TestFailuresNameTheirCause(t *testing.T) {
@@ -136,6 +143,33 @@ func TestFailuresNameTheirCause(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
+}
+
+func TestAScriptsChildrenAreMeasuredAndEnded(t *testing.T) {
+	t.Parallel()
+	script, pidFile := filepath.Join(t.TempDir(), "store"), filepath.Join(t.TempDir(), "pid")
+	text := fmt.Sprintf("#!/bin/sh\n%s \"$@\" &\necho $! >%s\nwait\n", harness.MustValue(harness.KeelsonBinary())(t), pidFile)
+	harness.Execute(t, "install", harness.TempFile(t, "store", text), script) // a file that we have open could not be run
+	if memory := run(t, "-rounds 1 "+script+" -- true").find(t, totalMemory).Cells[0].Median; memory < 5 {
+		t.Errorf("the store has %v MiB, as a shell alone", memory)
+	}
+	awaitEnd(t, readPid(t, pidFile))
+}
+
+func readPid(t *testing.T, file string) (pid int) {
+	harness.Eventually(t, func() (err error) {
+		text, _ := os.ReadFile(file)
+		pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
+		return err
+	})
+	return pid
+}
+
+func awaitEnd(t *testing.T, pid int) {
+	harness.Await(t, "a process to end", func() bool {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		return syscall.Kill(pid, 0) != nil || strings.Contains(string(status), "zombie")
+	})
 }
 
 func TestAFailedCommandKeepsTheCompleteRounds(t *testing.T) {
@@ -157,20 +191,12 @@ func TestAnInterruptLeavesNoProcessAndNoData(t *testing.T) {
 	defer interrupt()
 	ended := make(chan error, 1)
 	go func() { ended <- compare(ctx, o, io.Discard, io.Discard) }()
-	var pid int
-	harness.Eventually(t, func() (err error) {
-		text, _ := os.ReadFile(pidFile)
-		pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
-		return err
-	})
+	pid := readPid(t, pidFile)
 	interrupt()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
-	harness.Await(t, "the command's child to end", func() bool {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		return syscall.Kill(pid, 0) != nil || strings.Contains(string(status), "zombie")
-	})
+	awaitEnd(t, pid)
 	if left := harness.MustValue(os.ReadDir(dataDir))(t); len(left) > 0 {
 		t.Errorf("it left %v", left)
 	}

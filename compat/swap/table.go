@@ -48,7 +48,7 @@ func (r row) Difference(store int) string {
 func (r row) Reached() string {
 	var each, known []string
 	for _, c := range r.Cells {
-		if c == nil {
+		if c == nil || c.Reached == "" {
 			each = append(each, "-")
 			continue
 		}
@@ -102,6 +102,11 @@ func (r results) notes() (notes []string) {
 	}
 	if slices.ContainsFunc(r.Rows, func(one row) bool { return strings.Contains(one.Reached(), string(reachedForRevision)) }) {
 		notes = append(notes, "The API server's watch cache has answered lists. To measure them on the stores, pass -watch-cache=false.")
+	}
+	for _, one := range r.Rows {
+		if rule, isRule := strings.CutPrefix(one.Figure, ruleFaultsRow); isRule && one.largest() == 0 {
+			notes = append(notes, fmt.Sprintf("The rule %s has injected no fault. Check what it selects.", rule))
+		}
 	}
 	if len(r.frequentRequests()) == 0 {
 		notes = append(notes, "The workload has sent no request to the API server. Does it use KUBECONFIG?")

@@ -41,7 +41,7 @@ func (e *experiment) measure(ctx context.Context, s store, round int) (measured 
 	}
 	defer os.RemoveAll(t.dataDir)
 	t.logf("starting")
-	withStore := t.withNewStore
+	withStore := func(run func(stores.Access) error) error { return t.withNewStore(ctx, run) }
 	if s.Kind == stores.External {
 		withStore = func(run func(stores.Access) error) error { return stores.WithOwnPrefix(ctx, s.Access, t.logf, run) }
 	}
@@ -59,11 +59,11 @@ func (e *experiment) measure(ctx context.Context, s store, round int) (measured 
 	return measured, err
 }
 
-func (t *trial) withNewStore(run func(stores.Access) error) error {
+func (t *trial) withNewStore(ctx context.Context, run func(stores.Access) error) error {
 	spec := t.store.Spec
 	if spec.FaultRules != "" {
-		spec.FaultRules = t.rulesLink()
-		if err := os.WriteFile(t.rulesLink(), []byte("rules: [] # until the workload starts\n"), 0o600); err != nil {
+		spec.FaultRules = t.rulesFile()
+		if err := os.WriteFile(t.rulesFile(), []byte("rules: [] # until the workload starts\n"), 0o600); err != nil {
 			return err
 		}
 	}
@@ -83,7 +83,7 @@ func (t *trial) withNewStore(run func(stores.Access) error) error {
 	}
 	defer t.server.Kill()
 	err = run(stores.Access{Endpoints: []string{t.server.ClientURL}, Prefix: registry})
-	if err != nil && t.storeHasExited() {
+	if err != nil && ctx.Err() == nil && t.storeHasExited() { // Ctrl-C reaches the store too
 		return fmt.Errorf("the store has ended (%s):\n%s", t.server.Ending(), t.server.LogTail(2000))
 	}
 	return err
@@ -110,7 +110,7 @@ func (t *trial) runCluster(ctx context.Context) (sample, error) {
 		return sample{}, err
 	}
 	defer t.keepLogs()
-	if t.api, err = kube.LaunchAPIServer(t.dataDir, flags...); err != nil {
+	if t.api, err = kube.LaunchAPIServer(ctx, t.dataDir, flags...); err != nil {
 		return sample{}, err
 	}
 	defer t.api.Kill()
