@@ -23,6 +23,7 @@ var (
 )
 
 // reachOf compares requests of one verb with the API server's count of its own requests to the store meanwhile.
+// It has no record for each request, so this is an estimate.
 func reachOf(requests []request, storeRequests map[storeRequest]float64, watchCache bool) reach {
 	if len(requests) == 0 {
 		return reachedNot

@@ -106,7 +106,8 @@ class Tiers(unittest.TestCase):
     def test_every_go_test_belongs_to_a_suite(self) -> None:
         tested = {path.relative_to(ROOT / "compat").parts[0] for path in (ROOT / "compat").rglob("*_test.go")}
         selected = {selection.package.partition("/")[0] for suite in suites.SUITES for selection in suite.go_packages}
-        self.assertEqual(set(), tested - selected - {"bin"})
+        # The example controller is a module of its own. TestRecipeController of the suite swap runs its tests.
+        self.assertEqual(set(), tested - selected - {"bin", "examples"})
 
     def test_paths(self):
         for path, name in (("backends/state/engine", "tests/backends/state/engine"), ("tests/raft/wal/", "tests/raft/wal"),
