@@ -16,6 +16,10 @@ constexpr base::Duration kRenewalInterval = std::chrono::seconds(1);
 // Kubernetes' default. A leader that exits may leave a duration of one second.
 constexpr absl::Duration kShortestHold = absl::Seconds(15);
 
+absl::Status lease_is_lost() {
+  return absl::AbortedError("the pause of the controllers has ended: another has their Lease");
+}
+
 }  // namespace
 
 ControllerPause::ControllerPause(Server& server, const ValueReader& values, const std::string& root,
@@ -98,8 +102,7 @@ absl::StatusOr<base::Duration> ControllerPause::take() {
       return absl::AbortedError("another undo has just begun");
     KEELSON_ASSIGN_OR_RETURN(const bool is_taken, write(old, identity_));
     if (!is_taken) continue;
-    KEELSON_ASSIGN_OR_RETURN(held_, read());
-    if (!held_.record || held_.record->holder != identity_) break;
+    KEELSON_RETURN_IF_ERROR(read_own());
     // Even without a holder: the leader from which an earlier undo took it may not have noticed.
     return absl::ToChronoNanoseconds(old.record->duration);
   }
@@ -109,9 +112,12 @@ absl::StatusOr<base::Duration> ControllerPause::take() {
 absl::Status ControllerPause::rewrite_own(const std::string& holder) {
   KEELSON_ASSIGN_OR_RETURN(const bool is_written, write(held_, holder));
   if (is_written && holder.empty()) return absl::OkStatus();
+  return is_written ? read_own() : lease_is_lost();
+}
+
+absl::Status ControllerPause::read_own() {
   KEELSON_ASSIGN_OR_RETURN(StoredLease lease, read());
-  if (!is_written || !lease.record || lease.record->holder != identity_)
-    return absl::AbortedError("the pause of the controllers has ended: another has their Lease");
+  if (!lease.record || lease.record->holder != identity_) return lease_is_lost();
   held_ = std::move(lease);
   return absl::OkStatus();
 }

@@ -51,6 +51,8 @@ class ControllerPause {
   // Returns whether the Lease was still `old`, and has this holder now.
   absl::StatusOr<bool> write(const StoredLease& old, const std::string& holder);
   absl::Status rewrite_own(const std::string& holder);
+  // After a write, reads the Lease into `held_`. Aborted if it has expired since, and is taken.
+  absl::Status read_own();
   absl::Time now() const;
 
   Server& server_;
