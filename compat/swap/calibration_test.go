@@ -18,6 +18,9 @@ func TestCalibration(t *testing.T) {
 	// Only a quarter of this phase's calls are delayed, so its quantiles move by other amounts.
 	mixed := []string{"create: p50, ms", "create: p99, ms"}
 	for _, one := range r.Rows {
+		if strings.HasPrefix(one.Figure, ruleFaultsRow) { // only the third store has it
+			continue
+		}
 		first, same, slowed := one.Cells[0], one.Cells[1], one.Cells[2]
 		if same.Verdict != noDifference {
 			t.Errorf("%s: Keelson differs from itself by %s", one.Label(), one.Difference(1))
