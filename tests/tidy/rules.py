@@ -1,6 +1,8 @@
 """Style rules as functions from (path, text) to a list of complaints. Each has a self-test."""
 
+import io
 import re
+import tokenize
 
 COLUMNS = 100
 FUNCTION_LINES = 70
@@ -81,8 +83,51 @@ def long_lines(path, text):
 
 def long_file(path, text):
     limit = HEADER_LINES if path.endswith(".h") else SOURCE_LINES
-    lines = text.count("\n")
-    return [f"{path}: {lines} lines, the limit is {limit}"] if lines > limit else []
+    lines = counted_lines(path, text)
+    return [f"{path}: {lines} lines without comments and checks, the limit is {limit}"] if lines > limit else []
+
+
+def counted_lines(path, text):
+    """The lines that count towards a file's limit: all but those that hold only comments and checks.
+    A limit that counted those would make an explanation or a check the first thing to go."""
+    if path.endswith(".py"):
+        return text.count("\n") - _python_comment_lines(text)
+    rest = _TOKEN.sub(_without_comment, text)
+    rest = _without_checks(rest)
+    lines = zip(text.split("\n")[:-1], rest.split("\n"))
+    return sum(1 for line, left in lines if left.strip() or not line.strip())
+
+
+# The comments and literals of C++ and Go. A quote after a digit separates thousands.
+_TOKEN = re.compile(r"""(?P<comment>//[^\n]*|/\*.*?\*/)
+                        |R"(?P<delimiter>\w*)\(.*?\)(?P=delimiter)"
+                        |`[^`]*`
+                        |"(?:\\.|[^"\\\n])*"
+                        |(?<!\w)'(?:\\.|[^'\\\n])*'""", re.DOTALL | re.VERBOSE)
+_CHECK = re.compile(r"^[ \t]*KEELSON_CHECK\(", re.MULTILINE)
+
+
+def _without_comment(token):
+    """Blanks a comment. Masks a literal, whose content must not pass for a comment or a check."""
+    return re.sub(r"[^\n]", " " if token.group("comment") else "x", token.group(0))
+
+
+def _without_checks(code):
+    """Blanks each KEELSON_CHECK statement that begins a line. `code` has no comments or literals."""
+    out = list(code)
+    for check in _CHECK.finditer(code):
+        end, depth = check.end(), 1
+        while depth > 0 and end < len(code):
+            depth += {"(": 1, ")": -1}.get(code[end], 0)
+            end += 1
+        if code.startswith(";", end):
+            out[check.start():end + 1] = re.sub(r"[^\n]", " ", code[check.start():end + 1])
+    return "".join(out)
+
+
+def _python_comment_lines(text):
+    tokens = tokenize.generate_tokens(io.StringIO(text).readline)
+    return sum(1 for token in tokens if token.type == tokenize.COMMENT and token.line.lstrip().startswith("#"))
 
 
 def long_functions(path, text):

@@ -80,6 +80,25 @@ class Style(unittest.TestCase):
         self.assertTrue(rules.long_file("a.cc", "\n" * 501))
         self.assertEqual([], rules.long_file("a.cc", "\n" * 500))
 
+    def test_comments_and_checks_are_free(self):
+        full = "int a;\n" * rules.HEADER_LINES
+        for text in ("// why\n", "  // it's (why\n", "/* why\n   not */\n", '  KEELSON_CHECK(a, "b");\n',
+                     'KEELSON_CHECK(a, "b");  // why\n',
+                     'KEELSON_CHECK(f(a, \')\') < 1\'000,  // why\n              "b); "\n              "c");\n',
+                     'KEELSON_CHECK(all_of(a, [](int b) {\n  return b;\n}), "c");\n'):
+            self.assertEqual([], rules.long_file("a.h", text + full), text)
+            self.assertTrue(rules.long_file("a.h", text + full + "int b;\n"), text)
+        self.assertEqual(1, rules.counted_lines("a.go", "// why\nvar a int\n"))
+        self.assertEqual(1, rules.counted_lines("a.py", "# why\na = 1  # why\n"))
+
+    def test_code_beside_comments_and_checks_counts(self):
+        for text in ("int a;  // why\n", "/*a=*/1,\n", 'if (a) KEELSON_CHECK(b, "c");\n', 'KEELSON_CHECK(a, "b"); f();\n',
+                     'KEELSON_CHECK_LATER(a, "b");\n', '    "only a string"\n', '"http://a"\n', "\n",
+                     'auto a = R"(\n// text\nKEELSON_CHECK(a, b);\n)";\n'):
+            self.assertEqual(text.count("\n"), rules.counted_lines("a.cc", text), text)
+        self.assertEqual(3, rules.counted_lines("a.go", "var a = `\n// text\n`\n"))
+        self.assertEqual(3, rules.counted_lines("a.py", 'a = """\n# text\n"""\n'))
+
     def test_functions(self):
         self.assertEqual([], complaints(rules.long_functions, cpp()))
         body = "int f(int a,\n      int b) {\n" + "  g();\n" * 80 + "}\n"
