@@ -6,350 +6,384 @@
 #include "api/base/check.h"
 #include "api/base/injected_bug.h"
 #include "api/base/status.h"
+#include "backends/transfer/backup/election/cases.h"
 
 namespace keelson::backup {
 
+using election::Claiming;
+using election::Following;
+using election::Searching;
+using election::Situation;
+using election::Verdict;
+using election::Writing;
+
 namespace {
 
-// In archive intervals. A writer may miss one interval without being replaced.
-constexpr int kTakeoverIntervals = 2;
-// For each member that should create the timeline before this one.
-constexpr int kCreateIntervals = 4;
-// Long enough for a member that is on the timeline to take it over and make it recognizable.
-constexpr int kUndecidedIntervals = 12;
-// Between searches for a newer timeline.
+// In archive intervals, between searches for a newer timeline.
 constexpr int kSearchIntervals = 12;
+// A head that is older than this when a member joins has no writer: that would have been replaced.
+constexpr int kGoneIntervals = 3;
 
-// How long a claim holds up a member. One that is stopping has only a few seconds.
-constexpr std::chrono::seconds kClaimTimeout(10), kClaimTimeoutAtStop(2);
-// How long a request for a backup waits for a heartbeat that would identify the timeline.
-constexpr std::chrono::seconds kMaxRequestWait(15);
+constexpr char kWentBackText[] = "the database was replaced by an earlier state";
+constexpr char kOtherHistoryText[] =
+    "it holds a different history, so this store or its writer is a copy";
+constexpr char kCopyText[] =
+    "its writer is running but lacks this member's changes, so one of them is a copy";
+constexpr char kUnconfirmedText[] =
+    "this store was copied or moved, or has not written it since an upgrade";
+constexpr char kStopText[] = "this member is stopping, and cannot add its last changes to it";
 
-// The barriers of the first two may have begun before this member applied its change.
-constexpr int kMissedHeartbeats = 3;
-
-Action wait_or_refuse(const Observation& seen, absl::Status reason) {
-  return {seen.demand == Demand::kBackup ? Action::kRefuse : Action::kWait, "", std::move(reason)};
+std::string dated_ahead_text(const Tip& tip) {
+  return "it is dated " + time_text(tip.head.latest_time()) + ", so a clock is or was wrong";
 }
 
-Action no_quorum(const Observation& seen) {
-  return wait_or_refuse(
-      seen,
-      absl::UnavailableError(
-          "this member cannot confirm that it has the latest data, because it has no leader or no "
-          "database connection"));
+absl::Status no_quorum_error() {
+  return absl::UnavailableError(
+      "this member cannot confirm that it has the latest data, because it has no leader or no "
+      "database connection");
 }
 
-bool alone(const Observation& seen) {
-  return seen.members.size() <= 1;
+absl::Status dated_ahead_error(const Tip& tip) {
+  return absl::FailedPreconditionError("cannot write timeline " + tip.timeline + ": " +
+                                       dated_ahead_text(tip));
 }
 
-// 0 for the member that should write; the others wait longer, each by a different amount.
-int rank(const Observation& seen) {
-  if (seen.leader == seen.self) return 0;
-  return static_cast<int>(std::ranges::count_if(seen.members, [&](const model::Member& each) {
-    return each.id < seen.self || each.id == seen.leader;
-  }));
+absl::Status foreign_writer_error(const Tip& tip) {
+  return absl::FailedPreconditionError(
+      "timeline " + tip.timeline + " is being written by " + tip.head.writer_name +
+      ", which is not known to be a peer of this member until it has archived a new write; ask "
+      "that server for the backup, or give a copy of a store its own --backup-url");
 }
 
-// In intervals: by then every other member that can write the timeline has taken it over.
-int takeover_by_others(const Observation& seen) {
-  return alone(seen) ? 0 : static_cast<int>(seen.members.size()) + 2 * kTakeoverIntervals;
+Action refuse(absl::Status reason) {
+  KEELSON_CHECK(!reason.ok(), "a refusal fails the step");
+  return {.kind = Action::kRefuse, .reason = std::move(reason)};
 }
 
-// Without a quorum, only a timeline that it has just left shows that this member is not stale.
-bool may_create(const std::optional<Parent>& left, const Observation& seen) {
-  return (seen.search->current && seen.position.current) || (seen.demand == Demand::kStop && left);
+// Whether the observation has a head that continues the member's timeline.
+bool head_is_usable(const Situation& now) {
+  if (timeline_found(now)) return false;  // the head was not read
+  if (head_lost(now)) return false;
+  return !history_differs(now);
 }
 
-// The name that a new timeline must sort after.
-std::string latest_name(const std::optional<Parent>& left, const SearchResult& search) {
-  return std::max(left.value_or(search.previous).timeline, search.claim);
+bool head_has_moved(const Head& before, const Head& after) {
+  if (after.writer_id != before.writer_id) return true;
+  return after.heartbeats != before.heartbeats || after.revision != before.revision;
 }
 
 }  // namespace
 
+LateHead judge_late_head(const absl::Status& last_segment) {
+  // Only the head went back, so it is the late write of a member that died or was paused (B9).
+  if (last_segment.ok()) return LateHead::kIgnore;
+  // The whole destination was set back, so the changes after its head have to be archived again.
+  if (is_unreadable(last_segment)) return LateHead::kAccept;
+  // The destination has failed, which shows neither.
+  return LateHead::kFail;
+}
+
+StepStart WriterElection::begin_step(const StepRequest& request) {
+  step_ = Step();
+  step_.request = request;
+  if (const Tip* current = tip()) {
+    step_.timeline = current->timeline;
+    step_.broken_at = std::max(current->head.broken_at, request.broken_at);
+  }
+  return election::choose_start({config_, memory_, step_.request});
+}
+
+StepEnd WriterElection::end_step(bool has_buffered_changes) const {
+  return election::choose_end(
+      {config_, memory_, step_.request, step_.held_up, has_buffered_changes});
+}
+
+void WriterElection::on_failure() {
+  step_.held_up = false;
+  // A failure of the destination may have held up the others too, so the wait for them restarts.
+  memory_.waiting_since.reset();
+}
+
 std::optional<SearchScope> WriterElection::due_search(base::MonotonicTime now,
                                                       Demand demand) const {
-  if (const Tip* current = tip()) {
-    if (now < next_search_ && demand != Demand::kStop) return std::nullopt;
-    const bool last_chance = demand == Demand::kStop && !current->confirmed;
-    return SearchScope{current->timeline, abandoned_, "",
-                       last_chance ? std::optional(current->timeline) : std::nullopt};
+  const Tip* current = tip();
+  // Without a timeline, every decision rests on a search of them all.
+  if (current == nullptr) {
+    const auto* claiming = std::get_if<Claiming>(&memory_.state);
+    return SearchScope{
+        .after = "",
+        .abandoned = memory_.abandoned,
+        .own_claim = claiming != nullptr ? claiming->timeline : "",
+        .unconfirmed_after = election::left_timeline(memory_).value_or(Parent()).timeline};
   }
-  const auto* claiming = std::get_if<Claiming>(&state_);
-  const std::optional<Parent>& left = claiming ? claiming->left : std::get<Searching>(state_).left;
-  return SearchScope{"", abandoned_, claiming ? claiming->timeline : "",
-                     left ? left->timeline : ""};
+  SearchScope newer{.after = current->timeline,
+                    .abandoned = memory_.abandoned,
+                    .own_claim = "",
+                    .unconfirmed_after = std::nullopt};
+  // The last changes belong in the newest timeline. A member that cannot write its own would start
+  // another, so it also looks for an unconfirmed one that a peer writes.
+  if (demand == Demand::kStop) {
+    if (!current->confirmed) newer.unconfirmed_after = current->timeline;
+    return newer;
+  }
+  // A search costs several requests, and newer timelines are rare.
+  if (now < memory_.next_search) return std::nullopt;
+  return newer;
 }
 
 bool WriterElection::is_late(const Head& head, Match match) const {
-  if (match == Match::kDifferent || KEELSON_INJECTED(config_.bug == InjectedBug::kLateHeadTrusted))
-    return false;
+  KEELSON_CHECK(tip() != nullptr, "only a member with a timeline reads a head");
+  if (KEELSON_INJECTED(config_.bug == InjectedBug::kLateHeadTrusted)) return false;
+  // The revisions of two histories cannot be compared.
+  if (match == Match::kDifferent) return false;
   const Head& known = tip()->head;
   if (head.revision != known.revision) return head.revision < known.revision;
-  return head.auth != known.auth && head.auth_index < known.auth_index;
+  // Two members may have read the same users and roles at different indexes.
+  if (head.auth == known.auth) return false;
+  return head.auth_index < known.auth_index;
 }
 
 Action WriterElection::decide(const Observation& seen) {
-  if (seen.went_back) {
-    if (tip() == nullptr || KEELSON_INJECTED(config_.bug == InjectedBug::kHistoryIgnored))
-      return {Action::kObserve};
-    return leave(seen, absl::AbortedError("the database was replaced by an earlier state"), 0);
-  }
-  KEELSON_CHECK(seen.search || tip() != nullptr, "the observation has the search that was due");
-  if (!started_) started_ = seen.now;
-  if (!waiting_since_) waiting_since_ = seen.now;
-  if (seen.search) {
-    claims_.try_emplace(seen.search->claim, seen.now);
-    // A member that is behind cannot recognize a newer timeline, so it keeps looking.
-    next_search_ = seen.now + intervals(seen.search->current ? kSearchIntervals : 0);
-  }
-  Action action = std::visit([&](auto& state) { return step(state, seen); }, state_);
-  if (action.ends_step() && seen.leader != MemberId()) last_leader_ = seen.leader;
+  if (!seen.went_back) remember(seen);
+  const election::Case& row = election::choose_case({config_, memory_, seen});
+  Action action = carry_out(row.outcome, seen);
+  action.case_name = row.name;
+  check_action(action, seen);
+
+  step_.held_up = action.kind == Action::kRetry;
+  // Not earlier: a takeover takes two observations, and both must see the change of the leader.
+  if (action.ends_step() && seen.leader != MemberId()) memory_.last_leader = seen.leader;
   return action;
 }
 
-Action WriterElection::step(Searching& state, const Observation& seen) {
-  const SearchResult& search = *seen.search;
-  // It may be this store's timeline, behind a bucket policy that is being changed.
-  if (!search.denied.ok() && !(search.found && search.found->confirmed) &&
-      seen.now - *started_ < intervals(kUndecidedIntervals))
-    return {Action::kRefuse, "", search.denied};
-  if (search.found) return join(seen);
-  if (!may_create(state.left, seen)) {
-    waiting_since_.reset();  // the time of an election must not count against the new leader
-    return no_quorum(seen);
+void WriterElection::remember(const Observation& seen) {
+  KEELSON_CHECK(seen.search || tip() != nullptr, "the observation has the search that was due");
+  if (!memory_.started) memory_.started = seen.now;
+  if (!memory_.waiting_since) memory_.waiting_since = seen.now;
+  if (seen.search) {
+    memory_.claims.try_emplace(seen.search->claim, seen.now);
+    // A member that is behind cannot recognize a newer timeline, so it keeps looking.
+    const int pause = seen.search->current ? kSearchIntervals : 0;
+    memory_.next_search = seen.now + intervals(config_, pause);
   }
-  const bool undecided = search.undecided && !state.left;
-  const base::Duration to_decide = intervals(undecided && !alone(seen) ? kUndecidedIntervals : 0);
-  base::Duration delay = intervals(rank(seen) * kCreateIntervals) + to_decide;
-  if (seen.demand == Demand::kBackup) delay = std::min<base::Duration>(to_decide, kMaxRequestWait);
-  if (seen.demand == Demand::kStop && (state.left || (seen.has_changes && !undecided))) delay = {};
-  if (waited(seen) < delay) return {Action::kWait};
-  if (contested(seen)) return {Action::kRetry};
-  return {Action::kClaim, latest_name(state.left, search)};
+  if (!head_is_usable({config_, memory_, seen})) return;
+  if (auto* following = std::get_if<Following>(&memory_.state)) {
+    remember_progress(*following, seen);
+    remember_head(following->tip, seen);
+  }
+  if (auto* writer = std::get_if<Writing>(&memory_.state)) remember_head(writer->tip, seen);
+}
+
+// REQUIRES: `state` still has the previous head.
+void WriterElection::remember_progress(Following& state, const Observation& seen) {
+  const Head& before = state.tip.head;
+  const Head& head = *seen.head;
+  if (head_has_moved(before, head)) {
+    memory_.waiting_since = seen.now;
+    state.writer = Following::Writer::kRunning;
+  }
+  if (head.revision >= state.owed) {
+    state.owed = seen.position.revision;
+    state.missed = 0;
+  } else if (head.heartbeats > before.heartbeats) {
+    ++state.missed;
+  }
+}
+
+void WriterElection::remember_head(Tip& tip, const Observation& seen) const {
+  if (seen.head->time != tip.head.time) tip.time_seen = seen.position.monotonic;
+  tip.head = *seen.head;
+  if (tip.timeline == step_.timeline)
+    tip.head.broken_at = std::max(tip.head.broken_at, step_.broken_at);
+  tip.confirmed = seen.confirmed;
+  if (KEELSON_INJECTED(config_.bug == InjectedBug::kCopyConfirmed)) tip.confirmed = true;
+}
+
+Action WriterElection::carry_out(Verdict verdict, const Observation& seen) {
+  KEELSON_CHECK(verdict != Verdict::kTakeOver, "the table of takeovers has been consulted");
+  const Situation now{config_, memory_, seen};
+  switch (verdict) {
+    case Verdict::kWait:
+    case Verdict::kTakeOver:
+      break;
+    case Verdict::kWaitForClaim:
+      return {Action::kRetry};
+    case Verdict::kWaitForQuorum:
+      memory_.waiting_since.reset();
+      break;
+    case Verdict::kObserveAgain:
+      return {Action::kObserve};
+    case Verdict::kSearchFirst:
+      memory_.next_search = seen.now;
+      return {Action::kObserve};
+    case Verdict::kRefuseDenied:
+      return refuse(now.search().denied);
+    case Verdict::kRefuseNoQuorum:
+      return refuse(no_quorum_error());
+    case Verdict::kRefuseDatedAhead:
+      return refuse(dated_ahead_error(now.tip()));
+    case Verdict::kRefuseForeignWriter:
+      return refuse(foreign_writer_error(now.tip()));
+    case Verdict::kJoin:
+      return join(seen);
+    case Verdict::kClaim:
+      return {Action::kClaim, latest_name(now)};
+    case Verdict::kWithdraw:
+      return withdraw();
+    case Verdict::kCreate:
+      return create(seen);
+    case Verdict::kAdvance:
+      return {Action::kAdvance};
+    case Verdict::kAppend:
+      return {Action::kAppend};
+    case Verdict::kRelease:
+      return {Action::kRelease};
+    case Verdict::kMerge:
+      memory_.next_search = seen.now;  // to find that timeline again, and join it as a follower
+      return {Action::kMerge};
+    case Verdict::kStandDown:
+      return stand_down();
+    case Verdict::kLeaveWentBack:
+      return leave(seen, absl::AbortedError(kWentBackText), /*common=*/0);
+    case Verdict::kLeaveHeadLost:
+      return leave_lost_head(seen);
+    case Verdict::kLeaveOtherHistory:
+      return leave(seen, absl::AbortedError(kOtherHistoryText), /*common=*/0);
+    case Verdict::kAbandonCopy:
+      return abandon(seen, kCopyText);
+    case Verdict::kAbandonDatedAhead:
+      return abandon(seen, dated_ahead_text(now.tip()));
+    case Verdict::kAbandonUnconfirmed:
+      return abandon(seen, kUnconfirmedText);
+    case Verdict::kAbandonAtStop:
+      return abandon(seen, kStopText);
+  }
+  return {Action::kWait};
+}
+
+// What no row may do, whatever the order of the tables.
+void WriterElection::check_action(const Action& action, const Observation& seen) const {
+  const Situation now{config_, memory_, seen};
+  const bool extends = action.kind == Action::kAdvance || action.kind == Action::kAppend;
+  if (extends) {
+    KEELSON_CHECK(!history_differs(now), "B1: a member extends only its own history");
+    KEELSON_CHECK(!unconfirmed(now), "B2: a member extends only a confirmed timeline");
+    KEELSON_CHECK(!timeline_found(now), "B3: a member extends only the newest timeline");
+    KEELSON_CHECK(!dated_ahead(now), "B6: a member extends no timeline that is dated ahead");
+  }
+  const bool takes_over = action.kind == Action::kAdvance && !writing();
+  if (takes_over) KEELSON_CHECK(!search_omitted(now), "B3: a takeover follows a search");
+  if (action.kind == Action::kCreate) {
+    KEELSON_CHECK(!timeline_found(now), "B3: no timeline is created beside one that was found");
+    KEELSON_CHECK(!claim_pending(now), "B3: no timeline is created beside a pending claim");
+  }
 }
 
 void WriterElection::on_claimed(const std::string& timeline) {
-  KEELSON_CHECK(std::holds_alternative<Searching>(state_), "it follows kClaim or kCreate");
-  claims_[timeline].reset();  // should it be left behind
-  state_ = Claiming{std::get<Searching>(state_).left, timeline};
+  KEELSON_CHECK(std::holds_alternative<Searching>(memory_.state), "it follows kClaim or kCreate");
+  memory_.claims[timeline].reset();  // should it be left behind, this member need not wait for it
+  memory_.state = Claiming{election::left_timeline(memory_), timeline};
 }
 
-Action WriterElection::step(Claiming& state, const Observation& seen) {
-  const SearchResult& search = *seen.search;
-  const bool newest = state.timeline > latest_name(state.left, search) ||
-                      KEELSON_INJECTED(config_.bug == InjectedBug::kClaimsIgnored);
-  const bool wins = newest && !search.found && may_create(state.left, seen);
-  // An older claim will be withdrawn, or else it came first and is becoming a timeline.
-  if (wins && contested(seen)) return {Action::kRetry};
-  Action action{wins ? Action::kCreate : Action::kWithdraw,
-                state.timeline,
-                {},
-                state.left.value_or(search.previous)};
-  if (search.undecided && !state.left) {
-    action.reason = absl::DataLossError(
-        "cannot continue the previous backup timeline, because its last revision is "
-        "compacted; the revisions in between cannot be restored");
-  }
-  state_ = Searching{state.left};
-  return action;
-}
-
-std::optional<Action> WriterElection::check_timeline(Tip& tip, const Observation& seen) {
-  if (seen.search && seen.search->found) return join(seen);
-  if (!seen.head.ok()) {
-    claims_[tip.timeline].reset();  // without its head it looks like a claim
-    return leave(seen,
-                 absl::DataLossError(base::error_text(seen.head.status()) +
-                                     "; check that the destination is still mounted"),
-                 tip.head.revision);
-  }
-  if (seen.match == Match::kDifferent &&
-      !KEELSON_INJECTED(config_.bug == InjectedBug::kHistoryIgnored)) {
-    return leave(
-        seen,
-        absl::AbortedError("it holds a different history, so this store or its writer is a copy"),
-        0);
-  }
-  if (seen.head->time != tip.head.time) tip.time_seen = seen.position.monotonic;
-  tip.head = *seen.head;
-  tip.confirmed = seen.confirmed || KEELSON_INJECTED(config_.bug == InjectedBug::kCopyConfirmed);
-  return std::nullopt;
-}
-
-Action WriterElection::step(Writing& state, const Observation& seen) {
-  // A restore would take two timelines of one parent for those of two stores.
-  const auto parent = [](const Tip& tip) { return tip.head.parent.value_or(Parent()).timeline; };
-  if (seen.search && seen.search->found && parent(*seen.search->found) == parent(state.tip)) {
-    next_search_ = seen.now;
-    return {Action::kMerge};
-  }
-  if (std::optional<Action> left = check_timeline(state.tip, seen)) return *std::move(left);
-  if (state.tip.head.writer_id != config_.writer_id &&
-      !KEELSON_INJECTED(config_.bug == InjectedBug::kWriterStays)) {
-    become(Following{std::move(state.tip), Following::kRunning});
-    return {Action::kObserve};
-  }
-  if (seen.demand == Demand::kBackup && !seen.position.current) return no_quorum(seen);
-  return {dated_ahead(seen) ? Action::kRelease : Action::kAdvance};
+// Even the creator becomes the writer only by a takeover, and so after another search (B3).
+void WriterElection::on_created(Tip tip) {
+  KEELSON_CHECK(std::holds_alternative<Searching>(memory_.state), "it follows kCreate");
+  become(Following{std::move(tip)});
 }
 
 void WriterElection::on_written(Tip tip) {
   if (tip.head.writer_id == config_.writer_id) {
     become(Writing{std::move(tip)});
   } else if (writing()) {
-    become(Following{std::move(tip)});
+    become(Following{std::move(tip)});  // it has released the timeline
   }
+  // Otherwise a takeover has failed before its first head, and the member still follows.
 }
 
-Action WriterElection::step(Following& state, const Observation& seen) {
-  const Head before = state.tip.head;
-  if (std::optional<Action> left = check_timeline(state.tip, seen)) return *std::move(left);
-  const Head& head = state.tip.head;
-  if (head.heartbeats != before.heartbeats || head.revision != before.revision ||
-      head.writer_id != before.writer_id) {
-    waiting_since_ = seen.now;
-    state.writer = Following::kRunning;
-  }
-  if (head.revision >= state.owed) {
-    state.owed = seen.position.revision;
-    state.missed = 0;
-  } else if (head.heartbeats > before.heartbeats && ++state.missed == kMissedHeartbeats) {
-    return abandon(
-        seen, "its writer is running but lacks this member's changes, so one of them is a copy");
-  }
-  if (seen.demand == Demand::kBackup && !seen.position.current) return no_quorum(seen);
-  // This member has created the timeline, or a write that failed has taken effect.
-  if (head.writer_id == config_.writer_id && !dated_ahead(seen)) return take_over(seen);
-  return seen.demand == Demand::kStop ? save_last_changes(state, seen) : watch_writer(state, seen);
+const Tip* WriterElection::own_timeline() const {
+  const Tip* current = tip();
+  if (current == nullptr) return nullptr;
+  return current->confirmed ? current : nullptr;
 }
 
-Action WriterElection::watch_writer(const Following& state, const Observation& seen) {
-  const Tip& tip = state.tip;
-  if (dated_ahead(seen)) {
-    const std::string reason =
-        "it is dated " + time_text(tip.head.latest_time()) + ", so a clock is or was wrong";
-    // It may be this member's clock, so the others get time to continue the timeline.
-    if (waited(seen) >= intervals(takeover_by_others(seen))) return abandon(seen, reason);
-    return wait_or_refuse(seen, absl::FailedPreconditionError("cannot write timeline " +
-                                                              tip.timeline + ": " + reason));
-  }
-  if (takeover_due(state, seen)) return take_over(seen);
-  const bool running =
-      state.writer == Following::kRunning && state.missed == 0 && waited(seen) <= intervals(1);
-  const bool too_slow = !tip.confirmed && std::min(waited(seen), intervals(1)) > kMaxRequestWait;
-  if (!running && !too_slow) return {Action::kWait};
-  return wait_or_refuse(
-      seen,
-      absl::FailedPreconditionError(
-          "timeline " + tip.timeline + " is being written by " + tip.head.writer_name +
-          ", which is not known to be a peer of this member until it has archived a new write; ask "
-          "that server for the backup, or give a copy of a store its own --backup-url"));
-}
-
-bool WriterElection::takeover_due(const Following& state, const Observation& seen) const {
-  const Tip& tip = state.tip;
-  const bool of_known_peer = seen.of_peer && tip.confirmed;
-  // Without confirmation this starts a new timeline, so a peer gets time to continue the old one.
-  const base::Duration for_peers = intervals(tip.confirmed ? 0 : takeover_by_others(seen));
-  if (seen.demand == Demand::kBackup && (state.vacant() || of_known_peer))
-    return waited(seen) >= std::min<base::Duration>(for_peers, kMaxRequestWait);
-  const bool ahead = seen.position.revision > tip.head.revision;
-  // Without a quorum, the last changes are still worth saving.
-  if (!seen.position.current && !(ahead && tip.confirmed)) return false;
-  // A member that was down or behind leaves it to one that has the changes and their times.
-  const bool well_placed = !ahead || seen.has_next_time;
-  const bool succeeded_writer = seen.leader == seen.self && last_leader_ == tip.head.writer_member;
-  if (succeeded_writer && well_placed && of_known_peer) return true;
-  int delay = rank(seen) + (state.vacant() ? 0 : kTakeoverIntervals);
-  if (KEELSON_INJECTED(config_.bug == InjectedBug::kNoTakeoverDelay)) delay = rank(seen);
-  if (!alone(seen) && !well_placed) delay += 2 * kTakeoverIntervals;
-  return waited(seen) >= intervals(delay) + for_peers;
-}
-
-Action WriterElection::take_over(const Observation& seen) {
-  if (!tip()->confirmed)
-    return abandon(seen, "this store was copied or moved, or has not written it since an upgrade");
-  if (!seen.search) {
-    next_search_ = seen.now;
-    return {Action::kObserve};
-  }
-  // The owner of a newer claim may have searched before this timeline had a head.
-  return {tip()->head.heartbeats == 0 && contested(seen) ? Action::kRetry : Action::kAdvance};
-}
-
-// This member may have acknowledged writes that no other will archive.
-Action WriterElection::save_last_changes(const Following& state, const Observation& seen) {
-  const Head& head = state.tip.head;
-  if (seen.position.revision < head.revision || !seen.has_changes ||
-      KEELSON_INJECTED(config_.bug == InjectedBug::kLastChangesDropped))
-    return {Action::kWait};
-  if (state.tip.confirmed && !dated_ahead(seen)) {
-    if (state.vacant()) return take_over(seen);
-    if (config_.shared || seen.of_peer || head.writer_member == seen.self)
-      return {seen.has_next ? Action::kAppend : Action::kWait};
-  }
-  const bool peer_is_writing = seen.of_peer && !state.vacant() &&
-                               state.writer == Following::kRunning &&
-                               waited(seen) < intervals(kTakeoverIntervals);
-  if (peer_is_writing) return {Action::kWait};
-  return abandon(seen, "this member is stopping, and cannot add its last changes to it");
-}
-
-void WriterElection::become(State state) {
-  state_ = std::move(state);
-  waiting_since_.reset();
+void WriterElection::become(election::State state) {
+  memory_.state = std::move(state);
+  memory_.waiting_since.reset();
 }
 
 Action WriterElection::join(const Observation& seen) {
+  KEELSON_CHECK(timeline_found(Situation{config_, memory_, seen}),
+                "a member joins what a search found");
   const Tip& found = *seen.search->found;
-  const bool old =
-      seen.position.time - found.head.time > absl::FromChrono(intervals(kTakeoverIntervals + 1));
-  become(Following{found, old ? Following::kGone : Following::kUnknown});
+  const absl::Duration age = seen.position.time - found.head.time;
+  const bool gone = age > absl::FromChrono(intervals(config_, kGoneIntervals));
+  become(Following{found, gone ? Following::Writer::kGone : Following::Writer::kUnknown});
   return {Action::kJoined};
 }
 
-Action WriterElection::leave(const Observation& seen, absl::Status reason, Revision common) {
-  const Head& head = tip()->head;
-  const bool of_member =
-      config_.has_leader && seen.of_peer &&
-      std::ranges::count(seen.members, head.writer_name, &model::Member::name) > 0;
-  // After an upgrade, any instance may be the first to start.
-  const bool upgraded = config_.shared && head.created == absl::InfiniteFuture();
-  const bool renamed = head.writer_name != config_.member_name && !of_member && !upgraded;
-  Action action{Action::kLeft, tip()->timeline, std::move(reason)};
-  become(Searching{Parent{action.timeline, 0, common, renamed && !tip()->confirmed}});
+// Not by become(): the member has served its delay, and need not do so again for another claim.
+Action WriterElection::withdraw() {
+  KEELSON_CHECK(std::holds_alternative<Claiming>(memory_.state), "there is a claim to withdraw");
+  const Claiming claim = std::get<Claiming>(memory_.state);
+  memory_.state = Searching{claim.left};
+  return {Action::kWithdraw, claim.timeline};
+}
+
+// The member is Searching until it reports what has become of the head.
+Action WriterElection::create(const Observation& seen) {
+  const Situation now{config_, memory_, seen};
+  const Claiming claim = now.claiming();
+  Action action{
+      .kind = Action::kCreate, .timeline = claim.timeline, .parent = parent_of_new_timeline(now)};
+  if (timeline_undecided(now)) {
+    action.reason = absl::DataLossError(
+        "cannot continue the previous backup timeline, because its last revision is "
+        "compacted; the revisions in between cannot be restored");
+  }
+  memory_.state = Searching{claim.left};
   return action;
 }
 
+Action WriterElection::stand_down() {
+  KEELSON_CHECK(writing(), "only the writer stands down");
+  become(Following{*tip(), Following::Writer::kRunning});
+  return {Action::kObserve};
+}
+
+Action WriterElection::leave_lost_head(const Observation& seen) {
+  memory_.claims[tip()->timeline].reset();  // without its head it looks like a claim
+  const std::string reason =
+      base::error_text(seen.head.status()) + "; check that the destination is still mounted";
+  return leave(seen, absl::DataLossError(reason), tip()->head.revision);
+}
+
+Action WriterElection::leave(const Observation& seen, absl::Status reason, Revision common) {
+  KEELSON_CHECK(tip() != nullptr, "there is a timeline to leave");
+  const Parent left{
+      .timeline = tip()->timeline, .revision = common, .renamed = is_renamed_copy(seen)};
+  become(Searching{left});
+  return {Action::kLeft, left.timeline, std::move(reason)};
+}
+
 Action WriterElection::abandon(const Observation& seen, const std::string& reason) {
-  if (tip()->confirmed) abandoned_.insert(tip()->timeline);
+  KEELSON_CHECK(tip() != nullptr, "there is a timeline to abandon");
+  // An unconfirmed one may yet prove to be this store's.
+  if (tip()->confirmed) memory_.abandoned.insert(tip()->timeline);
   return leave(seen, absl::AbortedError(reason), tip()->head.revision);
 }
 
-const Tip* WriterElection::tip() const {
-  if (const auto* following = std::get_if<Following>(&state_)) return &following->tip;
-  return writing() ? &std::get<Writing>(state_).tip : nullptr;
-}
-
-bool WriterElection::contested(const Observation& seen) const {
-  if (seen.search->claim.empty() || KEELSON_INJECTED(config_.bug == InjectedBug::kClaimsIgnored))
-    return false;
-  const std::optional<base::MonotonicTime> since = claims_.at(seen.search->claim);
-  return since &&
-         seen.now - *since < (seen.demand == Demand::kStop ? kClaimTimeoutAtStop : kClaimTimeout);
-}
-
-bool WriterElection::dated_ahead(const Observation& seen) const {
-  return tip()->head.latest_time() > seen.position.time + kMaxClockSkew &&
-         !KEELSON_INJECTED(config_.bug == InjectedBug::kFutureHeadExtended);
-}
-
-// With a very short interval, one slow request must not look like a dead writer.
-base::Duration WriterElection::intervals(int count) const {
-  return count * std::max<base::Duration>(config_.interval, std::chrono::seconds(1));
+// See Parent::renamed.
+bool WriterElection::is_renamed_copy(const Observation& seen) const {
+  const Head& head = tip()->head;
+  if (tip()->confirmed) return false;
+  if (head.writer_name == config_.member_name) return false;
+  // After an upgrade of an SQL store, any instance may be the first to start.
+  const bool of_old_release = head.created == absl::InfiniteFuture();
+  if (config_.shared && of_old_release) return false;
+  // In a Raft cluster, the other name may be that of a present member.
+  const bool of_raft_peer = config_.has_leader && seen.of_peer;
+  if (!of_raft_peer) return true;
+  return std::ranges::count(seen.members, head.writer_name, &model::Member::name) == 0;
 }
 
 }  // namespace keelson::backup

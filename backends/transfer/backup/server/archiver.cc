@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/base/check.h"
 #include "api/base/status.h"
 
 namespace keelson::backup {
@@ -29,31 +30,26 @@ void Archiver::keep_time() {
 }
 
 absl::Status Archiver::step(Demand demand, absl::Time broken_at) {
-  retry_soon_ = false;
-  // A standby with nothing to save stops without waiting for the destination.
-  if (const Tip* last = election_.tip(); demand == Demand::kStop && last != nullptr &&
-                                         last->head.writer_id != writer_.id() &&
-                                         !writer_.has_changes(last->head))
-    return absl::OkStatus();
-  absl::Status status = run(demand, broken_at);
-  if (!status.ok()) election_.on_failure();
-  // After a failure the warnings stay as they are, and the next step tries again.
-  if (status.ok() && demand != Demand::kStop && election_.tip() != nullptr)
-    missing_writes_.refresh(*election_.tip()).IgnoreError();
-  if (!status.ok() || demand != Demand::kStop || retry_soon_) return status;
-  if (!tip() && buffer_.bytes() > 0) {
-    return absl::UnavailableError(
-        "this member has not found or started a timeline yet; another member, or this one after "
-        "its next start, has to archive them");
+  const StepRequest request{demand, has_changes_at_stop(demand), broken_at};
+  if (election_.begin_step(request) == StepStart::kSkip) return absl::OkStatus();
+  if (absl::Status status = run(demand); !status.ok()) {
+    election_.on_failure();
+    return status;
   }
-  return active() ? execute({Action::kRelease}, Observation()) : status;
+  return finish(election_.end_step(/*has_buffered_changes=*/buffer_.bytes() > 0));
 }
 
-absl::Status Archiver::run(Demand demand, absl::Time broken_at) {
+// The answer takes a sample of the users and roles, so it is obtained only where it matters.
+bool Archiver::has_changes_at_stop(Demand demand) {
+  if (demand != Demand::kStop) return false;
+  const Tip* last = election_.tip();
+  return last != nullptr && writer_.has_changes(last->head);
+}
+
+absl::Status Archiver::run(Demand demand) {
   constexpr int kMaxActions = 16;  // twice as many as it takes to leave a timeline and start one
   ownership_.sample_raft_state();
   if (location().empty()) KEELSON_RETURN_IF_ERROR(ownership_.locate());
-  const std::optional<Tip> first = tip();
   for (int i = 0; i < kMaxActions; ++i) {
     Observation seen;
     seen.demand = demand;
@@ -63,18 +59,33 @@ absl::Status Archiver::run(Demand demand, absl::Time broken_at) {
       auth_.clear();
       missing_writes_.on_went_back();
     }
-    if (seen.head.ok() && first && first->timeline == election_.tip()->timeline)
-      seen.head->broken_at = std::max({seen.head->broken_at, first->head.broken_at, broken_at});
     const Action action = election_.decide(seen);
     if (const Tip* now = election_.tip()) buffer_.trim(now->head.revision);
     KEELSON_RETURN_IF_ERROR(execute(action, seen));
     if (!action.ends_step()) continue;
-    if (const Tip* now = election_.tip(); now != nullptr && now->confirmed)
-      KEELSON_RETURN_IF_ERROR(ownership_.record(*now));
-    retry_soon_ = action.kind == Action::kRetry;
+    if (const Tip* own = election_.own_timeline()) KEELSON_RETURN_IF_ERROR(ownership_.record(*own));
     return absl::OkStatus();
   }
   return absl::AbortedError("the timelines keep changing; check what else writes to --backup-url");
+}
+
+absl::Status Archiver::finish(StepEnd end) {
+  switch (end) {
+    case StepEnd::kNothing:
+      break;
+    case StepEnd::kRefreshWarnings:
+      KEELSON_CHECK(election_.tip() != nullptr, "the warnings are those of a timeline");
+      // After a failure the warnings stay as they are, and the next step tries again.
+      missing_writes_.refresh(*election_.tip()).IgnoreError();
+      break;
+    case StepEnd::kRelease:
+      return execute({Action::kRelease}, Observation());
+    case StepEnd::kReportUnarchived:
+      return absl::UnavailableError(
+          "this member has not found or started a timeline yet; another member, or this one after "
+          "its next start, has to archive them");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Archiver::observe(Observation& seen) {
@@ -107,7 +118,7 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
   seen.position = history_.synchronize();
   seen.match = history_.match(*seen.head, seen.position);
   if (election_.is_late(*seen.head, seen.match))
-    KEELSON_RETURN_IF_ERROR(ignore_late_head(tip, seen));
+    KEELSON_RETURN_IF_ERROR(observe_late_head(tip, seen));
   const Head& head = *seen.head;
   const Revision next = head.revision + 1;
   seen.has_changes = seen.demand == Demand::kStop && writer_.has_changes(head);
@@ -122,13 +133,17 @@ absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
   return absl::OkStatus();
 }
 
-absl::Status Archiver::ignore_late_head(const Tip& tip, Observation& seen) {
-  if (tip.head.segment) {
-    const absl::Status last =
-        Segment::read(context_.objects, tip.timeline, *tip.head.segment).status();
-    // The whole destination was set back, so the changes after its head have to be archived again.
-    if (is_unreadable(last)) return absl::OkStatus();
-    KEELSON_RETURN_IF_ERROR(last);
+absl::Status Archiver::observe_late_head(const Tip& tip, Observation& seen) {
+  absl::Status last_segment;
+  if (tip.head.segment)
+    last_segment = Segment::read(context_.objects, tip.timeline, *tip.head.segment).status();
+  switch (judge_late_head(last_segment)) {
+    case LateHead::kAccept:
+      return absl::OkStatus();
+    case LateHead::kFail:
+      return last_segment;
+    case LateHead::kIgnore:
+      break;
   }
   KEELSON_LOG(context_.runtime.logger, kInfo, "ignoring a late write of the backup head",
               {"timeline", tip.timeline}, {"late-writer", seen.head->writer_name},
@@ -150,15 +165,18 @@ absl::Status Archiver::execute(const Action& action, const Observation& seen) {
     case Action::kRefuse:
       return action.reason;
     case Action::kAdvance:
+      KEELSON_CHECK(tip.has_value(), "there is a timeline to advance");
       return advance(*std::move(tip), seen.position);
     case Action::kMerge:
       KEELSON_RETURN_IF_ERROR(merge(*tip, *seen.search->found, seen.position));
       [[fallthrough]];
     case Action::kRelease:
+      KEELSON_CHECK(active(), "only the writer releases a timeline");
       KEELSON_RETURN_IF_ERROR(writer_.release(*tip));
       election_.on_written(*std::move(tip));
       break;
     case Action::kAppend:
+      KEELSON_CHECK(seen.demand == Demand::kStop, "a follower writes segments only at its stop");
       return writer_.append_only(*tip, seen.position);
     case Action::kJoined:
       KEELSON_LOG(logger, kInfo, "found a backup timeline with this member's history",

@@ -1,5 +1,7 @@
 // Archives this member's changes if it is the writer. It observes the store and the destination for
-// election/writer_election.h, which makes all decisions, and executes the actions.
+// election/writer_election.h, and executes the actions. The election decides whether a step runs,
+// which head counts, what is done, and how the step ends. The conditions here only select the
+// requests that an observation or an action needs.
 #pragma once
 
 #include <optional>
@@ -35,13 +37,15 @@ class Archiver {
   const std::vector<MissingWrites>& missing_writes() const { return missing_writes_.warnings(); }
   bool active() const { return election_.writing(); }
   // Whether the last step succeeded, but was held up by a member that is starting a timeline.
-  bool retry_soon() const { return retry_soon_; }
+  bool retry_soon() const { return election_.retry_soon(); }
 
  private:
-  absl::Status run(Demand demand, absl::Time broken_at);
+  bool has_changes_at_stop(Demand demand);
+  absl::Status run(Demand demand);
+  absl::Status finish(StepEnd end);
   absl::Status observe(Observation& seen);
   absl::Status observe_head(const Tip& tip, Observation& seen);
-  absl::Status ignore_late_head(const Tip& tip, Observation& seen);
+  absl::Status observe_late_head(const Tip& tip, Observation& seen);
   absl::Status execute(const Action& action, const Observation& seen);
   absl::Status advance(Tip tip, const Position& position);
   absl::Status merge(Tip& tip, const Tip& newer, Position position);
@@ -55,7 +59,6 @@ class Archiver {
   Ownership ownership_;
   MissingWritesMonitor missing_writes_;
   WriterElection election_;
-  bool retry_soon_ = false;
 };
 
 }  // namespace keelson::backup

@@ -21,7 +21,9 @@ class Election : public testing::Test {
     seen_.search.reset();
     if (election_.due_search(seen_.now, seen_.demand)) seen_.search = search_;
     seen_.head = head_;
-    return election_.decide(seen_).kind;
+    const Action action = election_.decide(seen_);
+    case_name_ = action.case_name;
+    return action.kind;
   }
 
   void follow_member_2() {
@@ -37,6 +39,7 @@ class Election : public testing::Test {
   Observation seen_;
   SearchResult search_;
   Head head_;
+  std::string_view case_name_;  // of the last decision
 };
 
 TEST_F(Election, AClaimYieldsToANewerOne) {
@@ -130,6 +133,81 @@ TEST_F(Election, TakesOnlyAnEarlierHeadOfItsOwnHistoryForALateWrite) {
   read.revision = 9;
   EXPECT_TRUE(election_.is_late(read, Match::kUnknown));
   EXPECT_FALSE(election_.is_late(read, Match::kDifferent));
+}
+
+TEST_F(Election, AFollowerThatStopsSavesWhatItCan) {
+  follow_member_2();
+  seen_.demand = Demand::kStop;
+  EXPECT_EQ(after(0), Action::kWait);
+  EXPECT_EQ(case_name_, "nothing to save");
+  seen_.has_changes = true;
+  EXPECT_EQ(after(0), Action::kWait);
+  EXPECT_EQ(case_name_, "stop after a compaction");
+  seen_.has_next = true;
+  EXPECT_EQ(after(0), Action::kAppend);
+  seen_.confirmed = false;
+  EXPECT_EQ(after(0), Action::kLeft);
+  EXPECT_EQ(case_name_, "stop with unsaved changes");
+}
+
+TEST_F(Election, OnlyAStandbyWithNothingToSaveSkipsItsLastStep) {
+  EXPECT_EQ(election_.begin_step({Demand::kStop}), StepStart::kRun);
+  follow_member_2();
+  EXPECT_EQ(election_.begin_step({Demand::kStop}), StepStart::kSkip);
+  EXPECT_EQ(election_.begin_step({Demand::kNone}), StepStart::kRun);
+  EXPECT_EQ(election_.begin_step({.demand = Demand::kStop, .has_changes = true}), StepStart::kRun);
+  head_.writer_id = "self";
+  election_.on_written({"t1", head_, true, {}});
+  EXPECT_EQ(election_.begin_step({Demand::kStop}), StepStart::kRun);
+}
+
+TEST_F(Election, OnlyAWriterThatStopsReleasesItsTimeline) {
+  follow_member_2();
+  election_.begin_step({.demand = Demand::kStop, .has_changes = true});
+  EXPECT_EQ(election_.end_step(true), StepEnd::kNothing);
+  head_.writer_id = "self";
+  election_.on_written({"t1", head_, true, {}});
+  EXPECT_EQ(election_.end_step(true), StepEnd::kRelease);
+  election_.begin_step({Demand::kNone});
+  EXPECT_EQ(election_.end_step(true), StepEnd::kRefreshWarnings);
+}
+
+TEST_F(Election, AStopWithoutATimelineFailsUnlessItIsRepeated) {
+  seen_.demand = Demand::kStop;
+  search_.claim = "t1";
+  election_.begin_step({Demand::kStop});
+  ASSERT_EQ(after(0), Action::kRetry);
+  EXPECT_TRUE(election_.retry_soon());
+  EXPECT_EQ(election_.end_step(true), StepEnd::kNothing);
+
+  seen_.position.current = false;
+  election_.begin_step({Demand::kStop});
+  ASSERT_EQ(after(0), Action::kWait);
+  EXPECT_FALSE(election_.retry_soon());
+  EXPECT_EQ(election_.end_step(true), StepEnd::kReportUnarchived);
+  EXPECT_EQ(election_.end_step(false), StepEnd::kNothing);
+}
+
+TEST_F(Election, ALostFileMarksOnlyTheTimelineThatHadIt) {
+  const absl::Time lost = absl::FromUnixSeconds(100);
+  follow_member_2();
+  election_.begin_step({.broken_at = lost});
+  after(0);
+  EXPECT_EQ(election_.tip()->head.broken_at, lost);
+  election_.begin_step({});
+  after(0);  // the head that is read still lacks the mark
+  EXPECT_EQ(election_.tip()->head.broken_at, lost);
+
+  search_.found = Tip{"t2", head_, true, {}};
+  ASSERT_EQ(after(60), Action::kJoined);
+  after(0);
+  EXPECT_EQ(election_.tip()->head.broken_at, absl::InfinitePast());
+}
+
+TEST(LateHeads, CountOnlyIfTheKnownSegmentIsLost) {
+  EXPECT_EQ(judge_late_head(absl::OkStatus()), LateHead::kIgnore);
+  EXPECT_EQ(judge_late_head(missing_file("segment")), LateHead::kAccept);
+  EXPECT_EQ(judge_late_head(absl::UnavailableError("no response")), LateHead::kFail);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-add_library(backup_election_with_bugs OBJECT
-            ${CMAKE_SOURCE_DIR}/backends/transfer/backup/election/writer_election.cc)
+file(GLOB election_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/backends/transfer/backup/election/*.cc)
+add_library(backup_election_with_bugs OBJECT ${election_sources})
 keelson_own_code(backup_election_with_bugs)
 target_compile_definitions(backup_election_with_bugs PRIVATE KEELSON_INJECT_BUGS)
 target_link_libraries(backup_election_with_bugs PUBLIC backends_backup)

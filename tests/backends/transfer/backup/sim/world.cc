@@ -54,7 +54,9 @@ Outcome World::run() {
   check_steady_writers();
   stop_all();
   for (const auto& [name, written] : timelines_) check_promises(name);
-  if ((faults_ >> kClockJump).none() && !unrecognized_) check_one_timeline();
+  // The exceptions a and b of B3.
+  const bool may_have_to_leave = (faults_ >> kClockJump).any();
+  if (!may_have_to_leave && !unrecognized_) check_one_timeline();
   return outcome_;
 }
 
