@@ -42,15 +42,10 @@ Choice ServerChooser::decide(Memory& memory, const Position& position,
 Choice ServerChooser::choose(Memory& memory, const Position& position,
                              const std::optional<Observation>& in_use) {
   Choice choice = decide(memory, position, in_use);
-  if (choice.action != Choice::Action::kUse || choice.at_home) return choice;
-  // Home may have writes that were acknowledged after `position` was saved or read.
-  const std::vector<Observation>& servers = situation_.servers;
-  const auto home = std::ranges::find(servers, memory.home, &Observation::address);
-  if (home == servers.end() || home->server.role != Role::kPrimary ||
-      home->cluster != memory.cluster || home->history == History::kOther ||
-      home->head.seq <= position.seq)
-    return choice;
-  return decide(memory, Position(home->head), in_use);
+  const std::optional<Position> later =
+      later_position_at_home(memory, situation_, choice, position);
+  if (!later) return choice;
+  return decide(memory, *later, in_use);
 }
 
 absl::StatusOr<Choice> ServerChooser::choose_at_start(Memory& memory, const Position& position,

@@ -2,7 +2,18 @@
 //
 // Keelson cannot see which server an administrator means to be the primary: a standby that was
 // promoted for a drill looks like one that has taken over. So the rule goes by the takeovers that
-// instances record (ServerRecord), and waits where they do not decide. See decision 0022.
+// instances record (ServerRecord), and waits where they do not decide. See decision 0022, and
+// docs/glossary.md for the words.
+//
+// choose_server() goes through these tables, in which each case has one row:
+//
+//   start_cases.cc      At a start: which store is meant, or where a new one is created.
+//   copies.cc           What claim each copy of that store has to be used.
+//   successor_cases.cc  Whether the copy with the best claim is used now, later or not at all.
+//   read_only_cases.cc  If no copy accepts writes: whether one may serve reads.
+//   rivals.cc           Afterwards: which copies become rivals, and so lose their claim.
+//
+// Its guarantees:
 //
 // 1. A known write is given up only for a successor, after the grace period without a writable
 //    copy at home, or because the server at home lacks it. HistoryGuard then bumps the revision.
@@ -62,6 +73,8 @@ struct Observation {
   // For the caller.
   ServerIdentity identity;  // of a replica only the process
   Position head;
+
+  bool answered() const { return error.empty(); }
 };
 
 struct Situation {
@@ -90,6 +103,12 @@ struct Choice {
 
 // Updates the rivals and the times in `memory`. A start empties one that is of another store.
 Choice choose_server(Memory& memory, const Situation& situation);
+
+// If `choice` leaves a home whose log reaches beyond the instance's `position`, the head of that
+// log. Home may have acknowledged those writes, so the caller must observe and choose again for
+// them.
+std::optional<Position> later_position_at_home(const Memory& memory, const Situation& situation,
+                                               const Choice& choice, const Position& position);
 
 // The epoch with which an instance takes over the server that it has chosen, or none if the
 // recorded takeover stands. `same_identity`: the record has exactly that server's identity.

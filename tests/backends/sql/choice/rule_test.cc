@@ -69,6 +69,25 @@ class Rule : public testing::Test {
   sql::Situation situation_;
 };
 
+TEST_F(Rule, AMoveIsJudgedAgainIfHomeHasLaterWrites) {
+  sql::Position position;
+  position.seq = 5;
+  const auto later_seq = [&](const Observation& home, const Observation& other) -> int64_t {
+    situation_.servers = {home, other};
+    const sql::Choice choice = sql::choose_server(memory_, situation_);
+    const auto later = sql::later_position_at_home(memory_, situation_, choice, position);
+    return later ? later->seq : 0;
+  };
+  Observation home = named(copy("a"));
+  home.head.seq = 5;
+  EXPECT_EQ(later_seq(home, named(copy("b"), 2)), 0);
+  home.head.seq = 6;
+  EXPECT_EQ(later_seq(home, named(copy("b"), 2)), 6);
+  EXPECT_EQ(later_seq(home, copy("b", Role::kReplica)), 0);
+  home.history = sql::History::kOther;
+  EXPECT_EQ(later_seq(home, named(copy("b"), 2)), 0);
+}
+
 TEST_F(Rule, AStoreIsCreatedOnTheOnlyPrimaryOnceAllAnswer) {
   situation_.starting = true;
   EXPECT_THAT(choose({empty("a"), down("b")}), HasSubstr("omit it from the URL once; b is down"));
