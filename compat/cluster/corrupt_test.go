@@ -29,8 +29,6 @@ func (f *fleet) awaitCorrupt(m *member) {
 	f.t.Helper()
 	harness.Retry(f.t, func(ctx context.Context) error {
 		found, err := f.members[0].corrupt(ctx)
-		// A check that comes before the third member has compacted finds no majority, and names member 0.
-		found = slices.DeleteFunc(found, func(id uint64) bool { return id == 0 })
 		if err == nil && !slices.Equal(found, []uint64{m.id}) {
 			err = fmt.Errorf("the alarm names %x, not %x", found, m.id)
 		}
@@ -40,6 +38,21 @@ func (f *fleet) awaitCorrupt(m *member) {
 	if !errors.Is(err, rpctypes.ErrCorrupt) {
 		f.t.Errorf("a write is answered with %v", err)
 	}
+}
+
+// awaitCompactionHash waits until a member has finished the compaction at a revision, and has its hash.
+func (f *fleet) awaitCompactionHash(m *member, revision int64) {
+	f.t.Helper()
+	harness.Retry(f.t, func(ctx context.Context) error {
+		if _, err := m.client.Get(ctx, "any"); err != nil { // the member has then begun the compaction
+			return err
+		}
+		hash, err := m.client.HashKV(ctx, m.ClientURL, revision)
+		if err == nil && hash.CompactRevision >= revision {
+			err = fmt.Errorf("the compaction at %d has no hash yet", revision)
+		}
+		return err
+	})
 }
 
 // TestSpoiledMemberIsNamed has a leader of each kind find a member of the other one whose data was changed.
@@ -88,9 +101,16 @@ func TestCompactionsAreCompared(t *testing.T) {
 			harness.Must(t, f.members[0].AwaitLog("successfully checked hash on whole cluster", recovery))
 			f.spoilMember(f.members[1])
 			f.members[1].dropSum(t)
-			harness.Must(t, f.members[1].Start())
-			f.lead(f.members[0])
-			f.compact()
+			if leader == harness.Etcd {
+				// etcd names member 0 if its check comes before the third member has compacted.
+				f.lead(f.members[0])
+				f.awaitCompactionHash(f.members[2], f.compact())
+				harness.Must(t, f.members[1].Start())
+			} else {
+				harness.Must(t, f.members[1].Start())
+				f.lead(f.members[0])
+				f.compact()
+			}
 			f.awaitCorrupt(f.members[1])
 		})
 	}

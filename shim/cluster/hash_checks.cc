@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "shim/cluster/leading.h"
 
 namespace keelson::cluster {
@@ -118,6 +119,9 @@ void HashChecks::newest() {
 }
 
 void HashChecks::compactions() {
+  // Even as a follower: the next leader may never see this mismatch, because a restart or a later
+  // compaction can remove the evidence.
+  if (tie_) return pursue_tie();
   if (!leads(parts_.store, parts_.cluster)) return;
   Revision revision = parts_.store.compacted_revision();
   int64_t checked = 0;
@@ -130,71 +134,98 @@ void HashChecks::compactions() {
       break;
     }
     ++checked;
-    if (same_everywhere(own, hashes_of_others(revision))) break;
+    if (compare(own)) break;
     revision = own.compact_revision;
   }
   KEELSON_LOG(parts_.logger, kInfo, "finished compaction hash check",
               {"number-of-hashes-checked", checked});
 }
 
-// Whether the hashes were compared to the end: true also when some differ.
-bool HashChecks::same_everywhere(const HashReply& own, const std::vector<MemberHash>& others) {
-  std::vector<Group> groups = {{own.hash, {parts_.cluster.local_id()}}};
-  size_t checked = 0;
-  for (const auto& [member, theirs] : others) {
-    if (theirs.error != Error::kNone || theirs.compact_revision != own.compact_revision) {
-      KEELSON_LOG(
-          parts_.logger, kWarn, "Skipped peer's hash", {"peer-id", name_of(member.id)},
-          {"revision", own.hash_revision}, {"compact-revision", own.compact_revision},
-          {"reason", theirs.error != Error::kNone ? "no response" : "different compact revision"});
-      continue;
-    }
-    ++checked;
-    auto group = std::ranges::find(groups, theirs.hash, &Group::hash);
-    if (group == groups.end()) group = groups.insert(group, {theirs.hash, {}});
-    group->members.push_back(member.id);
+std::optional<uint32_t> HashChecks::comparable_hash(const HashReply& own, const MemberHash& other) {
+  const bool responded = other.reply.error == Error::kNone;
+  if (responded && other.reply.compact_revision == own.compact_revision) return other.reply.hash;
+  KEELSON_LOG(parts_.logger, kWarn, "Skipped peer's hash", {"peer-id", name_of(other.member.id)},
+              {"revision", own.hash_revision}, {"compact-revision", own.compact_revision},
+              {"reason", responded ? "different compact revision" : "no response"});
+  return std::nullopt;
+}
+
+// Whether that ends the check. Otherwise an earlier compaction may be comparable everywhere.
+bool HashChecks::compare(const HashReply& own) {
+  Comparison comparison{own, {{parts_.cluster.local_id(), own.hash}}};
+  for (const MemberHash& other : hashes_of_others(own.hash_revision))
+    comparison.votes.push_back({other.member.id, comparable_hash(own, other)});
+  const HashVerdict verdict = judge_hashes(comparison.votes, /*tied_for=*/{});
+  switch (verdict.kind) {
+    case HashVerdict::Kind::kIncomplete:
+      return false;
+    case HashVerdict::Kind::kAllAgree:
+      checked_ = std::max(checked_, own.hash_revision);
+      KEELSON_LOG(parts_.logger, kInfo, "successfully checked hash on whole cluster",
+                  {"number-of-peers-checked", static_cast<int64_t>(comparison.votes.size() - 1)},
+                  {"revision", own.hash_revision}, {"compactRevision", own.compact_revision});
+      break;
+    case HashVerdict::Kind::kTie:
+      KEELSON_LOG(parts_.logger, kWarn,
+                  "compaction hashes differ; waiting for the remaining members to show which is "
+                  "wrong",
+                  {"revision", own.hash_revision}, {"timeout", kTieTimeout});
+      tie_ = Tie{std::move(comparison), parts_.clock.now()};
+      break;
+    case HashVerdict::Kind::kMinorityDiffers:
+    case HashVerdict::Kind::kNoMajority:
+      report(own, verdict);  // after a failure, the next check compares this compaction again
+      break;
   }
-  if (groups.size() > 1) {
-    blame_minority(own, std::move(groups), others.size() + 1);
-    return true;
-  }
-  if (checked < others.size()) return false;
-  checked_ = std::max(checked_, own.hash_revision);
-  KEELSON_LOG(parts_.logger, kInfo, "successfully checked hash on whole cluster",
-              {"number-of-peers-checked", static_cast<int64_t>(checked)},
-              {"revision", own.hash_revision}, {"compactRevision", own.compact_revision});
   return true;
 }
 
-// Without a majority of one hash nobody can say who is wrong: then the alarm names no member.
-void HashChecks::blame_minority(const HashReply& own, std::vector<Group> groups, size_t members) {
-  const bool majority = std::erase_if(groups, [members](const Group& group) {
-                          return group.members.size() > members / 2;
-                        }) > 0;
-  if (!majority) raise(MemberId());
-  for (const Group& group : groups) {
-    for (MemberId member : group.members) {
-      KEELSON_LOG(parts_.logger, kError, "Detected compaction hash mismatch",
-                  {"leader-revision", own.hash_revision},
-                  {"leader-compact-revision", own.compact_revision},
-                  {"leader-hash", uint64_t{own.hash}}, {"peer-hash", uint64_t{group.hash}},
-                  {"peer-id", name_of(member)}, {"quorum-exist", majority});
-      if (majority) raise(member);
-    }
+// Hashes that are known stay, so the mismatch outlasts the member that has shown it.
+void HashChecks::pursue_tie() {
+  Comparison& comparison = tie_->comparison;
+  for (const MemberHash& other : hashes_of_others(comparison.own.hash_revision)) {
+    const auto vote = std::ranges::find(comparison.votes, other.member.id, &HashVote::member);
+    if (vote == comparison.votes.end()) continue;  // it has joined since
+    if (!vote->hash) vote->hash = comparable_hash(comparison.own, other);
   }
+  const HashVerdict verdict = judge_hashes(comparison.votes, parts_.clock.now() - tie_->since);
+  if (verdict.kind == HashVerdict::Kind::kTie) return;
+  if (report(comparison.own, verdict)) tie_.reset();
 }
 
-void HashChecks::raise(MemberId member) {
+// Whether all alarms were raised. Without a majority nobody can say who is wrong, so the alarm then
+// names no member.
+bool HashChecks::report(const HashReply& own, const HashVerdict& verdict) {
+  KEELSON_CHECK(!verdict.suspects.empty(), "only a mismatch is reported");
+  const bool majority = verdict.kind == HashVerdict::Kind::kMinorityDiffers;
+  for (const HashVote& suspect : verdict.suspects) {
+    KEELSON_LOG(parts_.logger, kError, "Detected compaction hash mismatch",
+                {"leader-revision", own.hash_revision},
+                {"leader-compact-revision", own.compact_revision},
+                {"leader-hash", uint64_t{own.hash}}, {"peer-hash", uint64_t{*suspect.hash}},
+                {"peer-id", name_of(suspect.member)}, {"quorum-exist", majority});
+  }
+  if (!majority) return raise(MemberId());
+  bool all_raised = true;
+  for (const HashVote& suspect : verdict.suspects) {
+    if (!raise(suspect.member)) all_raised = false;
+  }
+  return all_raised;
+}
+
+// Whether the alarm is active afterwards.
+bool HashChecks::raise(MemberId member) {
   const model::AlarmMember alarm{member, model::AlarmType::kCorrupt};
   const std::vector<model::AlarmMember> active = parts_.store.status().alarms;
-  if (std::ranges::find(active, alarm) != active.end()) return;
+  if (std::ranges::find(active, alarm) != active.end()) return true;
   model::Command command;
   command.body =
       model::AlarmRequest{model::AlarmAction::kActivate, member, model::AlarmType::kCorrupt};
   const Error error = propose(parts_.store, parts_.waiter, parts_.patience, std::move(command));
-  if (error == Error::kNone) return;
+  if (error == Error::kNone) return true;
   KEELSON_LOG(parts_.logger, kWarn, "failed to raise the CORRUPT alarm",
               {"member-id", name_of(member)}, {"error", model::text_of(error)});
+  return false;
 }
 
 }  // namespace keelson::cluster

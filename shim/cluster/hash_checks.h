@@ -1,9 +1,10 @@
 // Whether all members hold the same data, by the rules of etcd 3.7: the hash of one revision has to
 // be the same everywhere. A member with another one is named in a CORRUPT alarm, which stops all
-// writes until somebody has looked.
+// writes until somebody has looked. hash_verdict.h has the one difference from etcd.
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "api/model/cluster.h"
 #include "api/model/store.h"
 #include "shim/cluster/hash_calls.h"
+#include "shim/cluster/hash_verdict.h"
 
 namespace keelson::cluster {
 
@@ -28,6 +30,7 @@ struct HashCheckParts {
   AskHashes others;
   base::Waiter& waiter;
   base::Logger& logger;
+  const base::Clock& clock;
   base::Duration patience;  // of one question, to this member or to others
 };
 
@@ -40,29 +43,38 @@ class HashChecks {
   // at this member's revision. Peers that do not respond are skipped.
   absl::Status at_start(MemberId self);
 
-  // Both are for the leader, and do nothing elsewhere.
+  // Both are for the leader. Elsewhere they begin no comparison.
 
   // The newest revision, before and behind a barrier (--corrupt-check-time).
   void newest();
   // What the last compactions left, from the newest on, until one could be compared everywhere
   // (--compact-hash-check-time). Hashes of compactions are kept, so this costs next to nothing.
+  // After a tie, the next calls pursue only that, until it has led to an alarm.
   void compactions();
 
  private:
-  struct Group {
-    uint32_t hash = 0;
-    std::vector<MemberId> members;
+  // Of one compaction.
+  struct Comparison {
+    model::HashReply own;
+    std::vector<HashVote> votes;  // of all members, this one included
+  };
+  struct Tie {
+    Comparison comparison;
+    base::MonotonicTime since;
   };
 
   bool own_hash(Revision revision, model::HashReply& out);
   std::vector<MemberHash> hashes_of_others(Revision revision);
-  bool same_everywhere(const model::HashReply& own, const std::vector<MemberHash>& others);
-  void blame_minority(const model::HashReply& own, std::vector<Group> groups, size_t members);
-  void raise(MemberId member);
+  std::optional<uint32_t> comparable_hash(const model::HashReply& own, const MemberHash& other);
+  bool compare(const model::HashReply& own);
+  void pursue_tie();
+  bool report(const model::HashReply& own, const HashVerdict& verdict);
+  bool raise(MemberId member);
 
   const HashCheckParts parts_;
   Revision checked_ = 0;    // the newest compaction that was the same everywhere
   Revision forgotten_ = 0;  // a compaction of which no hash is kept, as after a restart
+  std::optional<Tie> tie_;  // a mismatch that no alarm has reported yet
 };
 
 }  // namespace keelson::cluster

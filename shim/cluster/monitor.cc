@@ -32,7 +32,7 @@ Monitor::Monitor(const Options& options, const base::Runtime& runtime, store::Ru
     : runtime_(runtime),
       cluster_(store.cluster()),
       hashes_({store.store(), store.cluster(), fetch_hashes(peers), waiter_, runtime.logger,
-               options.request_timeout()}),
+               runtime.clock, options.request_timeout()}),
       versions_({store.store(), store.cluster(), fetch_versions(peers, store.cluster()), waiter_,
                  runtime.logger, options.request_timeout(), options.checks.upgrade_version}),
       rounds_({{VersionWatch::kEvery, [this] { check_version(); }},

@@ -219,7 +219,8 @@ absl::Status PeerServer::compare_data(const backends::Identity& identity) {
     ask_for_hashes(startup.client(), others(),
                    {identity.cluster, revision, options_.request_timeout()}, std::move(done));
   };
-  HashChecks checks({*store_, *cluster_, ask, waiter, runtime_.logger, options_.request_timeout()});
+  HashChecks checks({*store_, *cluster_, ask, waiter, runtime_.logger, runtime_.clock,
+                     options_.request_timeout()});
   return checks.at_start(identity.member);
 }
 

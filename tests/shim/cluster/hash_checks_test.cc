@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/backends/state/store/harness.h"
+#include "tests/support/manual_clock.h"
 #include "tests/support/members_log.h"
 #include "tests/support/page_client.h"
 
@@ -22,7 +23,7 @@ class HashChecksTest : public testing::Test {
       : own_(log_),
         checks_({own_.store(), own_.running->cluster(),
                  [this](Revision revision, auto done) { answer(revision, std::move(done)); },
-                 waiter_, own_.logger, std::chrono::seconds(10)}) {}
+                 waiter_, own_.logger, clock_, std::chrono::seconds(10)}) {}
   void SetUp() override {
     own_.start();
     for (int i = 0; i < 5; ++i) own_.put("k", std::to_string(i));
@@ -56,11 +57,13 @@ class HashChecksTest : public testing::Test {
 
   static void same(HashReply&) {}
   static void changed(HashReply& reply) { reply.hash += 1; }
+  static void compacting(HashReply& reply) { reply.compact_revision = reply.hash_revision; }
   static void silent(HashReply& reply) { reply.error = Error::kTimeout; }
 
   tests::MembersLog log_;
   store::Harness own_;
   base::Waiter waiter_;
+  tests::ManualClock clock_;
   std::vector<Change> changes_;
   std::vector<Revision> asked_;
   HashChecks checks_;
@@ -134,6 +137,45 @@ TEST_F(HashChecksTest, WithoutAMajorityNobodyIsNamed) {
   others({changed});
   checks_.compactions();
   EXPECT_EQ(alarms(), std::vector<AlarmMember>{corrupt(0)});
+}
+
+// A check that came before the third member had compacted raised the alarm for member 0.
+TEST_F(HashChecksTest, ASlowMemberBreaksTheTie) {
+  compact(3);
+  others({changed, compacting});
+  checks_.compactions();
+  checks_.compactions();
+  EXPECT_EQ(asked_, (std::vector<Revision>{3, 3}));
+  EXPECT_TRUE(alarms().empty());
+  others({changed, same});
+  clock_.advance(kTieTimeout);  // even the last look counts
+  checks_.compactions();
+  EXPECT_EQ(alarms(), std::vector<AlarmMember>{corrupt(2)});
+}
+
+TEST_F(HashChecksTest, ATieIsReportedIfTheThirdMemberStaysDown) {
+  compact(3);
+  others({changed, silent});
+  checks_.compactions();
+  clock_.advance(kTieTimeout / 2);
+  checks_.compactions();
+  EXPECT_TRUE(alarms().empty());
+  clock_.advance(kTieTimeout / 2);
+  checks_.compactions();
+  EXPECT_EQ(alarms(), std::vector<AlarmMember>{corrupt(0)});
+}
+
+TEST_F(HashChecksTest, ATieOutlastsItsEvidenceAndTheLeadership) {
+  compact(3);
+  others({changed, silent});
+  checks_.compactions();
+  compact(5);
+  log_.lead(MemberId(3));
+  others({silent, same});
+  checks_.compactions();
+  EXPECT_EQ(alarms(), std::vector<AlarmMember>{corrupt(2)});
+  checks_.compactions();
+  EXPECT_EQ(asked_, (std::vector<Revision>{3, 3}));
 }
 
 class HashPageTest : public HashChecksTest {
