@@ -45,7 +45,8 @@ inline std::string error_text(const absl::Status& status) {
   return status.message().empty() ? status.ToString() : std::string(status.message());
 }
 
-// `status` with the message "context: message" and the same code. OK stays OK.
+// `status` with the message "context: message" and the same code, but without payloads. OK stays
+// OK.
 inline absl::Status with_context(std::string_view context, const absl::Status& status) {
   if (status.ok()) return status;
   return {status.code(), std::string(context) + ": " + error_text(status)};

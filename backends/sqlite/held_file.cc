@@ -6,30 +6,22 @@
 
 namespace keelson::sqlite {
 
-using base::IoError;
-
 namespace {
 
-// Of the file itself, so that it is held by whatever name and mount it is reached. SQLite locks
-// bytes at 1 GiB.
-constexpr uint64_t kHeldByte = uint64_t{1} << 62;
 constexpr uint32_t kOwnersAlone = 0600;
 constexpr uint32_t kRightsOfOthers = 07;
 
 // Where SQLite made the file by itself, everybody may read it. What an operator has set since then
 // stays, as long as it leaves other users out.
-IoError close_to_others(base::FileSystem& files, const std::string& path) {
+absl::Status close_to_others(base::FileSystem& files, const std::string& path) {
   for (const char* part : {"", "-wal", "-shm", "-journal"}) {
     const std::string name = path + part;
     if (!files.exists(name)) continue;
-    uint32_t bits = 0;
-    IoError error = files.permissions(name, bits);
-    if (error.ok() && (bits & kRightsOfOthers) != 0) {
-      error = files.set_permissions(name, kOwnersAlone);
-    }
-    if (!error.ok()) return error;
+    KEELSON_ASSIGN_OR_RETURN(const uint32_t bits, files.permissions(name));
+    if ((bits & kRightsOfOthers) != 0)
+      KEELSON_RETURN_IF_ERROR(files.set_permissions(name, kOwnersAlone));
   }
-  return {};
+  return absl::OkStatus();
 }
 
 absl::Status in_use_error(const std::string& path) {
@@ -38,16 +30,18 @@ absl::Status in_use_error(const std::string& path) {
 
 }  // namespace
 
-IoError open_or_make(const std::string& path, base::FileSystem& files,
-                     std::unique_ptr<base::File>& out) {
-  if (files.exists(path)) return files.open(path, base::OpenMode::kReadWrite, 0, out);
-  IoError error = files.open(path, base::OpenMode::kCreateNew, kOwnersAlone, out);
-  return error.ok() ? files.sync_dir(base::folder_of(path)) : error;
+absl::Status open_or_make(const std::string& path, base::FileSystem& files,
+                          std::unique_ptr<base::File>& out) {
+  if (files.exists(path)) {
+    KEELSON_ASSIGN_OR_RETURN(out, files.open(path, base::OpenMode::kReadWrite, 0));
+    return absl::OkStatus();
+  }
+  KEELSON_ASSIGN_OR_RETURN(out, files.open(path, base::OpenMode::kCreateNew, kOwnersAlone));
+  return files.sync_dir(base::folder_of(path));
 }
 
 absl::Status refuse_names(const std::string& path, base::File& file) {
-  uint64_t names = 0;
-  KEELSON_RETURN_IF_ERROR(file.names(names).status());
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t names, file.names());
   if (names <= 1) return absl::OkStatus();
   return absl::FailedPreconditionError(
       path + " has " + std::to_string(names) +
@@ -58,36 +52,41 @@ absl::Status refuse_names(const std::string& path, base::File& file) {
 
 absl::Status HeldFile::lock(const std::string& given, base::FileSystem& files) {
   const std::string beside = path_ + ".lock";
-  IoError error = files.open(beside, base::OpenMode::kCreate, kOwnersAlone, lock_);
-  if (error.ok()) error = lock_->lock_flock();
+  const auto take = [&files](const std::string& name, std::unique_ptr<base::File>& file) {
+    KEELSON_ASSIGN_OR_RETURN(file, files.open(name, base::OpenMode::kCreate, kOwnersAlone));
+    return file->lock(base::LockKind::kFlock);
+  };
+  absl::Status error = take(beside, lock_);
   // Other versions lock beside the name that they were given, and no more, be it a link.
-  std::string second;
-  if (error.ok()) error = files.resolve(given + ".lock", second);
-  if (error.ok() && second != beside) {
-    error = files.open(second, base::OpenMode::kCreate, kOwnersAlone, second_lock_);
-    if (error.ok()) error = second_lock_->lock_flock();
+  const absl::StatusOr<std::string> second = files.resolve(given + ".lock");
+  error.Update(second.status());
+  if (error.ok() && *second != beside) {
+    error = take(*second, second_lock_);
     // A folder that holds nothing but a link may be closed to us, and then to the other one.
-    if (error.code != EWOULDBLOCK) error = {};
+    if (base::errno_of(error) != EWOULDBLOCK) error = absl::OkStatus();
   }
-  if (error.code == EWOULDBLOCK) return in_use_error(given);
-  return base::with_context("cannot lock the database", error.status());
+  if (base::errno_of(error) == EWOULDBLOCK) return in_use_error(given);
+  return base::with_context("cannot lock the database", error);
 }
 
 absl::Status HeldFile::open(const std::string& path, base::FileSystem& files) {
-  IoError error = base::make_folders(files, base::folder_of(path));
-  if (!error.ok())
-    return base::with_context("cannot create the database directory", error.status());
-  error = files.resolve(path, path_);
-  if (!error.ok()) return base::with_context("cannot resolve the database path", error.status());
+  absl::Status error = base::make_folders(files, base::folder_of(path));
+  if (!error.ok()) return base::with_context("cannot create the database directory", error);
+  const absl::StatusOr<std::string> resolved = files.resolve(path);
+  if (!resolved.ok())
+    return base::with_context("cannot resolve the database path", resolved.status());
+  path_ = *resolved;
   KEELSON_RETURN_IF_ERROR(lock(path, files));
   error = open_or_make(path_, files, file_);
-  if (!error.ok()) return base::with_context("cannot open the database", error.status());
+  if (!error.ok()) return base::with_context("cannot open the database", error);
   KEELSON_RETURN_IF_ERROR(refuse_names(path, *file_));
-  // Where files cannot be locked so, the other lock has to do.
-  error = file_->lock_byte(kHeldByte);
-  if (error.code == EWOULDBLOCK) return in_use_error(path);
+  // A lock on the file itself is held by whatever name and mount it is reached. SQLite locks bytes
+  // at 1 GiB. Where files cannot be locked so, the other lock has to do.
+  error = file_->lock(base::LockKind::kFarByte);
+  if (base::errno_of(error) == EWOULDBLOCK) return in_use_error(path);
   if (error = close_to_others(files, path_); !error.ok()) {
-    warning_ = "other users of this machine may be able to read the database: " + error.text();
+    warning_ =
+        "other users of this machine may be able to read the database: " + base::error_text(error);
   }
   return absl::OkStatus();
 }

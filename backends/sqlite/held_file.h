@@ -33,8 +33,8 @@ class HeldFile {
 
 // The two parts of it that concern files of other programs' as well. The first opens the file, or
 // makes it for its owner alone; REQUIRES: this process has no connection to it, see above.
-base::IoError open_or_make(const std::string& path, base::FileSystem& files,
-                           std::unique_ptr<base::File>& out);
+absl::Status open_or_make(const std::string& path, base::FileSystem& files,
+                          std::unique_ptr<base::File>& out);
 // FailedPrecondition if the file has several hard links.
 absl::Status refuse_names(const std::string& path, base::File& file);
 

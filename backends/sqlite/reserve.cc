@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "api/base/status.h"
+
 namespace keelson::sqlite {
 
 namespace {
@@ -16,20 +18,19 @@ int64_t margin_of(const Room& room) {
 }
 
 int64_t file_bytes(base::FileSystem& files, const std::string& path) {
-  base::FileInfo info;
-  return files.stat(path, info).ok() ? static_cast<int64_t>(info.size) : 0;
+  const absl::StatusOr<base::FileInfo> info = files.stat(path);
+  return info.ok() ? static_cast<int64_t>(info->size) : 0;
 }
 
 int64_t file_bytes(base::File& file) {
-  uint64_t size = 0;
-  return file.size(size).ok() ? static_cast<int64_t>(size) : 0;
+  return static_cast<int64_t>(file.size().value_or(0));
 }
 
 // A tiny volume must keep most of its space for data.
 int64_t working_bytes(base::FileSystem& files, const std::string& path, int64_t held) {
-  uint64_t free = 0;
-  if (!files.free_bytes(path, free).ok() || (free == 0 && held == 0)) return kMaxWorkingBytes;
-  const int64_t usable = static_cast<int64_t>(std::min<uint64_t>(free, INT64_MAX / 2)) + held +
+  const absl::StatusOr<uint64_t> free = files.free_bytes(path);
+  if (!free.ok() || (*free == 0 && held == 0)) return kMaxWorkingBytes;
+  const int64_t usable = static_cast<int64_t>(std::min<uint64_t>(*free, INT64_MAX / 2)) + held +
                          file_bytes(files, path) + file_bytes(files, path + "-wal");
   return std::clamp(usable / 6, kMinWorkingBytes, kMaxWorkingBytes);
 }
@@ -49,7 +50,10 @@ bool has_room_for(const Room& room, int64_t batch_bytes) {
 
 Reserve::Reserve(base::FileSystem& files, const std::string& database_path)
     : files_(files), path_(database_path + ".reserve") {
-  if (files.open(path_, base::OpenMode::kReadWrite, 0, file_).ok()) held_ = file_bytes(*file_);
+  if (auto file = files.open(path_, base::OpenMode::kReadWrite, 0); file.ok()) {
+    file_ = *std::move(file);
+    held_ = file_bytes(*file_);
+  }
   room_.working = working_bytes(files, database_path, held_);
 }
 
@@ -71,7 +75,7 @@ void Reserve::refill(int64_t wal_bytes, absl::FunctionRef<int64_t()> free_page_b
   const int64_t margin = margin_of(room), target = room.pending + room.working + margin;
   // The target moves with every write, and the file should not.
   if (held_ < target) {
-    const int code = grow(target + margin).code;
+    const int code = base::errno_of(grow(target + margin));
     room.refused = held_ < target && (code == ENOSPC || code == EDQUOT);
   } else if (growth >= 0 && held_ > target + room.working + margin) {
     shrink(target + room.working);
@@ -84,11 +88,11 @@ void Reserve::refill(int64_t wal_bytes, absl::FunctionRef<int64_t()> free_page_b
   exhausted_ = is_exhausted(room, exhausted_);
 }
 
-base::IoError Reserve::grow(int64_t target) {
-  base::IoError error;
-  if (file_ == nullptr) error = files_.open(path_, base::OpenMode::kCreateNew, 0600, file_);
-  if (!error.ok()) return error;
-  error = file_->allocate(static_cast<uint64_t>(target));
+absl::Status Reserve::grow(int64_t target) {
+  if (file_ == nullptr) {
+    KEELSON_ASSIGN_OR_RETURN(file_, files_.open(path_, base::OpenMode::kCreateNew, 0600));
+  }
+  absl::Status error = file_->allocate(static_cast<uint64_t>(target));
   held_ = file_bytes(*file_);
   if (error.ok()) return error;
   // That may be all or nothing, and a part helps too.
@@ -114,9 +118,9 @@ void Reserve::spend(bool for_wal, absl::FunctionRef<bool()> retry) {
 }
 
 bool Reserve::lacks(int64_t bytes) const {
-  uint64_t free = 0;
-  if (!files_.free_bytes(path_, free).ok()) return false;
-  return free == 0 ? room().refused : free < static_cast<uint64_t>(bytes);
+  const absl::StatusOr<uint64_t> free = files_.free_bytes(path_);
+  if (!free.ok()) return false;
+  return *free == 0 ? room().refused : *free < static_cast<uint64_t>(bytes);
 }
 
 }  // namespace keelson::sqlite

@@ -51,7 +51,7 @@ class Reserve {
   bool exhausted() const { return exhausted_; }
 
  private:
-  base::IoError grow(int64_t target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status grow(int64_t target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool shrink(int64_t target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   base::FileSystem& files_;

@@ -3,8 +3,7 @@
 namespace keelson::sqlite {
 
 std::string unfinished_marker(const std::string& path, base::FileSystem& files) {
-  std::string resolved;
-  return (files.resolve(path, resolved).ok() ? resolved : path) + ".migrating";
+  return files.resolve(path).value_or(path) + ".migrating";
 }
 
 absl::Status refuse_unfinished(const std::string& path, base::FileSystem& files) {

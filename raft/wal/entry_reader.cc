@@ -33,9 +33,8 @@ Term EntryTerms::at(Index index) const {
 
 absl::Status EntryReader::read(Index from, Index last, const Visitor& visit) {
   KEELSON_CHECK(from <= last, "a read has at least one entry");
-  std::vector<std::string> names;
   std::vector<SegmentName> segments;
-  KEELSON_RETURN_IF_ERROR(files_.list(dir_, names).status());
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.list(dir_));
   // Not pick_segments(): a listing that runs beside removals may have gaps among older segments.
   for (const std::string& name : names) {
     SegmentName segment;
@@ -68,12 +67,12 @@ absl::Status EntryReader::read(Index from, Index last, const Visitor& visit) {
 
 // The window may end in a write in progress, but that lies after `last` and is never parsed.
 absl::StatusOr<bool> EntryReader::read_segment(Index last, const Visitor& visit) {
-  std::unique_ptr<base::File> file;
   const std::string path = dir_ + "/" + cursor_->segment.text();
-  KEELSON_RETURN_IF_ERROR(files_.open(path, base::OpenMode::kRead, 0, file).status());
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files_.open(path, base::OpenMode::kRead, 0));
   std::string window;
   for (size_t wanted = kEntryReaderWindow;;) {
-    KEELSON_RETURN_IF_ERROR(file->read_at(cursor_->offset, wanted, window).status());
+    KEELSON_RETURN_IF_ERROR(file->read_at(cursor_->offset, wanted, window));
     std::string_view rest = window;
     Record record;
     size_t size = 0;

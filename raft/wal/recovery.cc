@@ -15,7 +15,6 @@
 namespace keelson::wal {
 
 namespace {
-using base::IoError;
 using base::OpenMode;
 
 constexpr char kNotTorn[] =
@@ -27,21 +26,20 @@ absl::Status at(const SegmentName& segment, uint64_t offset, const absl::Status&
 }
 
 // `from_disk`: not what a failed sync of an earlier process has left in memory.
-IoError read_file(base::FileSystem& files, const std::string& path, bool from_disk,
-                  std::string& out) {
-  std::unique_ptr<base::File> file;
-  if (IoError error = files.open(path, OpenMode::kRead, 0, file); !error.ok()) return error;
+absl::Status read_file(base::FileSystem& files, const std::string& path, bool from_disk,
+                       std::string& out) {
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, OpenMode::kRead, 0));
   if (from_disk) file->forget_cached();
-  uint64_t size = 0;
-  if (IoError error = file->size(size); !error.ok()) return error;
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
   return file->read_at(0, size, out);
 }
 
 // Without the zeros at the end, and none at all where there is no room for it.
-IoError write_copy(base::FileSystem& files, const std::string& path, std::string_view bytes) {
-  std::unique_ptr<base::File> file;
-  if (IoError error = files.open(path, OpenMode::kCreate, 0600, file); !error.ok()) return error;
-  IoError error = file->write_at(0, bytes.substr(0, bytes.find_last_not_of('\0') + 1));
+absl::Status write_copy(base::FileSystem& files, const std::string& path, std::string_view bytes) {
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, OpenMode::kCreate, 0600));
+  absl::Status error = file->write_at(0, bytes.substr(0, bytes.find_last_not_of('\0') + 1));
   if (error.ok()) error = file->sync_all();
   if (!error.ok()) (void)files.remove(path);
   return error;
@@ -62,8 +60,7 @@ class Scanner {
 
  private:
   absl::Status segments() {
-    std::vector<std::string> names;
-    KEELSON_RETURN_IF_ERROR(files_.list(dir_, names).status());
+    KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.list(dir_));
     KEELSON_RETURN_IF_ERROR(pick_segments(names, from_, out_.segments));
     if (out_.segments.empty())
       return absl::DataLossError("no write-ahead log segment found in " + dir_);
@@ -82,7 +79,7 @@ class Scanner {
     std::string path = dir_ + "/" + name.text();
     // A failed sync ends the process, so only the segment that was being written can have seen one.
     bool last = position + 1 == out_.segments.size();
-    KEELSON_RETURN_IF_ERROR(read_file(files_, path, last, bytes).status());
+    KEELSON_RETURN_IF_ERROR(read_file(files_, path, last, bytes));
     uint64_t offset = 0;
     while (true) {
       Record record;
@@ -245,18 +242,18 @@ absl::Status recover(base::FileSystem& files, const std::string& dir, Index from
 }
 
 // Without room for the copy the start goes on: what is cut off was never acknowledged.
-IoError repair(base::FileSystem& files, const std::string& dir, const Recovered& recovered) {
-  if (!recovered.torn) return {};
+absl::Status repair(base::FileSystem& files, const std::string& dir, const Recovered& recovered) {
+  if (!recovered.torn) return absl::OkStatus();
   const std::string path = dir + "/" + recovered.segments.back().text();
   std::string bytes;
-  IoError error = read_file(files, path, false, bytes);
+  absl::Status error = read_file(files, path, false, bytes);
   if (error.ok()) error = write_copy(files, path + ".broken", bytes);
-  if (!error.ok() && error.code != ENOSPC) return error;
-  std::unique_ptr<base::File> file;
-  error = files.open(path, OpenMode::kReadWrite, 0, file);
-  if (error.ok()) error = file->truncate(recovered.end);
-  if (error.ok()) error = file->sync_all();
-  return error.ok() ? files.sync_dir(dir) : error;
+  if (!error.ok() && base::errno_of(error) != ENOSPC) return error;
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, OpenMode::kReadWrite, 0));
+  KEELSON_RETURN_IF_ERROR(file->truncate(recovered.end));
+  KEELSON_RETURN_IF_ERROR(file->sync_all());
+  return files.sync_dir(dir);
 }
 
 absl::Status read_entries(base::FileSystem& files, const std::string& dir,
@@ -271,7 +268,7 @@ absl::Status read_entries(base::FileSystem& files, const std::string& dir,
     const EntryPlace& place = recovered.entries[i];
     if (place.segment != open_segment) {
       std::string path = dir + "/" + recovered.segments[place.segment].text();
-      KEELSON_RETURN_IF_ERROR(files.open(path, OpenMode::kRead, 0, file).status());
+      KEELSON_ASSIGN_OR_RETURN(file, files.open(path, OpenMode::kRead, 0));
       open_segment = place.segment;
       window.clear();
     }
@@ -279,7 +276,7 @@ absl::Status read_entries(base::FileSystem& files, const std::string& dir,
                   place.data_offset + place.data_size <= window_at + window.size();
     if (!inside && place.data_size > 0) {
       size_t wanted = std::max<size_t>(kWindow, place.data_size);
-      KEELSON_RETURN_IF_ERROR(file->read_at(place.data_offset, wanted, window).status());
+      KEELSON_RETURN_IF_ERROR(file->read_at(place.data_offset, wanted, window));
       window_at = place.data_offset;
       if (window.size() < place.data_size)
         return absl::DataLossError("the write-ahead log was truncated while it was being read");

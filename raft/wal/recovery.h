@@ -58,7 +58,7 @@ struct Recovered {
 absl::Status recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out);
 
 // Cuts the torn tail, if there is one, and keeps a copy of its segment.
-base::IoError repair(base::FileSystem& files, const std::string& dir, const Recovered& recovered);
+absl::Status repair(base::FileSystem& files, const std::string& dir, const Recovered& recovered);
 
 // Positions in Recovered::entries; `end` is not among them.
 struct EntrySpan {

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "raft/core/codec.h"
 
 namespace keelson::wal {
 
 namespace {
-using base::IoError;
 using base::OpenMode;
 
 constexpr size_t kReadChunk = size_t{1} << 20;
@@ -28,40 +28,39 @@ constexpr uint64_t kHeadRecords = 512;
 // Segments on a tight disk are this many times smaller.
 constexpr uint64_t kTightDivisor = 8;
 
-IoError fill_zero(base::File& file, uint64_t begin, uint64_t end) {
+absl::Status fill_zero(base::File& file, uint64_t begin, uint64_t end) {
   const std::string zeros(std::min(kZeroChunk, end - std::min(begin, end)), '\0');
   for (uint64_t at = begin; at < end; at += zeros.size()) {
     std::string_view piece =
         std::string_view(zeros).substr(0, std::min<uint64_t>(zeros.size(), end - at));
-    if (IoError error = file.write_at(at, piece); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(file.write_at(at, piece));
   }
-  return {};
+  return absl::OkStatus();
 }
 
 // Zeroes what is not zero in [begin, end of file): remains of a torn write must never be read as
 // records.
-IoError clear_tail(base::File& file, uint64_t begin) {
-  uint64_t size = 0;
-  if (IoError error = file.size(size); !error.ok()) return error;
+absl::Status clear_tail(base::File& file, uint64_t begin) {
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file.size());
   bool dirty = false;
   std::string chunk;
   for (uint64_t at = begin; at < size; at += kReadChunk) {
-    if (IoError error = file.read_at(at, kReadChunk, chunk); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(file.read_at(at, kReadChunk, chunk));
     if (chunk.find_first_not_of('\0') == std::string::npos) continue;
     dirty = true;
-    if (IoError error = fill_zero(file, at, at + chunk.size()); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(fill_zero(file, at, at + chunk.size()));
   }
-  return dirty ? file.sync_all() : IoError{};
+  return dirty ? file.sync_all() : absl::OkStatus();
 }
 
 // Gives the last segment, whose records reach `end`, its full size. On a tight disk it gives back
 // most of its unused space instead, or a small volume would be full from the start.
-IoError fit_tail(base::FileSystem& files, const WalOptions& options, uint64_t end, base::File& tail,
-                 uint64_t& size) {
-  uint64_t free = 0;
-  if (files.free_bytes(options.dir, free).ok() && free / 4 + size / 4 < options.segment_bytes) {
+absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64_t end,
+                      base::File& tail, uint64_t& size) {
+  const absl::StatusOr<uint64_t> free = files.free_bytes(options.dir);
+  if (free.ok() && *free / 4 + size / 4 < options.segment_bytes) {
     const uint64_t small = end + options.segment_bytes / kTightDivisor;
-    if (size <= small) return {};
+    if (size <= small) return absl::OkStatus();
     size = small;
     return tail.truncate(size);
   }
@@ -70,29 +69,29 @@ IoError fit_tail(base::FileSystem& files, const WalOptions& options, uint64_t en
 }
 
 // A new file with the room of a segment, under etcd's lock.
-IoError open_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
-                     std::unique_ptr<base::File>& out) {
-  if (IoError error = files.open(path, OpenMode::kCreate, 0600, out); !error.ok()) return error;
-  if (IoError error = out->lock_ofd(); !error.ok()) return error;
+absl::Status open_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
+                          std::unique_ptr<base::File>& out) {
+  KEELSON_ASSIGN_OR_RETURN(out, files.open(path, OpenMode::kCreate, 0600));
+  KEELSON_RETURN_IF_ERROR(out->lock(base::LockKind::kOfd));
   return out->allocate(bytes);
 }
 
 // Zeros written once make later syncs cheaper than the mere reservation that etcd makes (no extent
 // changes its state). They are synced in pieces, since one large flush would stand in front of the
 // log's own syncs.
-IoError fill_zero_synced(base::File& file, uint64_t begin, uint64_t end, uint64_t piece) {
+absl::Status fill_zero_synced(base::File& file, uint64_t begin, uint64_t end, uint64_t piece) {
   for (uint64_t at = begin; at < end; at += piece) {
-    if (IoError error = fill_zero(file, at, std::min(end, at + piece)); !error.ok()) return error;
-    if (IoError error = file.sync_data(); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(fill_zero(file, at, std::min(end, at + piece)));
+    KEELSON_RETURN_IF_ERROR(file.sync_data());
   }
-  return {};
+  return absl::OkStatus();
 }
 
 // A new segment without its name. One that fails gives back what it got of the disk: the old
 // segment, which goes on, may need it.
-IoError make_segment(base::FileSystem& files, const std::string& path, uint64_t bytes, bool zero,
-                     std::unique_ptr<base::File>& out) {
-  IoError error = open_segment(files, path, bytes, out);
+absl::Status make_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
+                          bool zero, std::unique_ptr<base::File>& out) {
+  absl::Status error = open_segment(files, path, bytes, out);
   if (error.ok() && zero) error = fill_zero_synced(*out, 0, bytes, kSyncEvery);
   if (error.ok()) error = out->sync_all();
   if (!error.ok() && out != nullptr) (void)files.remove(path);
@@ -112,103 +111,96 @@ bool unfinished(std::string_view name) {
 
 // What a crash has left of a log's creation; nothing in it was ever promised. EWOULDBLOCK if
 // another process is at it.
-IoError remove_beginnings(base::FileSystem& files, const std::string& dir) {
-  std::vector<std::string> names;
-  if (IoError error = files.list(dir, names); !error.ok()) return error;
+absl::Status remove_beginnings(base::FileSystem& files, const std::string& dir) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files.list(dir));
   for (const std::string& name : names) {
     if (!unfinished(name) && !name.ends_with(".wal")) continue;
-    std::unique_ptr<base::File> file;
-    IoError error = base::open_to_lock(files, dir + "/" + name, file);
-    if (error.ok()) error = file->lock_ofd();
-    if (error.ok()) error = files.remove(dir + "/" + name);
-    if (!error.ok()) return error;
+    KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                             base::open_to_lock(files, dir + "/" + name));
+    KEELSON_RETURN_IF_ERROR(file->lock(base::LockKind::kOfd));
+    KEELSON_RETURN_IF_ERROR(files.remove(dir + "/" + name));
   }
-  return {};
+  return absl::OkStatus();
 }
 
 // Segments that were being prepared. What follows may need their room.
-IoError remove_unfinished(base::FileSystem& files, const std::string& dir) {
-  std::vector<std::string> names;
-  if (IoError error = files.list(dir, names); !error.ok()) return error;
+absl::Status remove_unfinished(base::FileSystem& files, const std::string& dir) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files.list(dir));
   for (const std::string& name : names) {
     if (!unfinished(name)) continue;
-    if (IoError error = files.remove(dir + "/" + name); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(files.remove(dir + "/" + name));
   }
-  return {};
+  return absl::OkStatus();
 }
 }  // namespace
 
-IoError Wal::exists(base::FileSystem& files, const std::string& dir, bool& out) {
+absl::Status Wal::exists(base::FileSystem& files, const std::string& dir, bool& out) {
   out = false;
-  if (!files.exists(dir)) return {};
-  std::vector<std::string> names;
-  IoError error = files.list(dir, names);
+  if (!files.exists(dir)) return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files.list(dir));
   out = std::any_of(names.begin(), names.end(),
                     [](const std::string& name) { return name.ends_with(".wal"); });
-  return error;
+  return absl::OkStatus();
 }
 
-IoError Wal::create(base::FileSystem& files, const WalOptions& options,
-                    const std::string& metadata) {
+absl::Status Wal::create(base::FileSystem& files, const WalOptions& options,
+                         const std::string& metadata) {
   const bool in_place = files.exists(options.dir);
   const std::string folder = in_place ? options.dir : options.dir + ".tmp";
   const std::string building = folder + "/0.tmp";
-  if (IoError error = files.make_dir(folder, 0700); !error.ok()) return error;
-  if (IoError error = remove_beginnings(files, folder); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(files.make_dir(folder, 0700));
+  KEELSON_RETURN_IF_ERROR(remove_beginnings(files, folder));
   std::unique_ptr<base::File> file;
-  if (IoError e = make_segment(files, building, options.segment_bytes, true, file); !e.ok())
-    return e;
+  KEELSON_RETURN_IF_ERROR(make_segment(files, building, options.segment_bytes, true, file));
   uint32_t crc = 0;
   std::string head, snapshot;
   append_crc_frame(head, 0);
   append_frame(head, RecordType::kMetadata, metadata, {}, crc);
   encode(SnapshotRecord{}, snapshot);
   append_frame(head, RecordType::kSnapshot, snapshot, {}, crc);
-  IoError error = file->write_at(0, head);
-  if (error.ok()) error = file->sync_all();
+  KEELSON_RETURN_IF_ERROR(file->write_at(0, head));
+  KEELSON_RETURN_IF_ERROR(file->sync_all());
   file.reset();
-  if (error.ok()) error = files.rename(building, folder + "/" + SegmentName{}.text());
-  if (error.ok()) error = files.sync_dir(folder);
-  if (error.ok() && !in_place) error = files.rename(folder, options.dir);
-  return error.ok() ? files.sync_dir(base::folder_of(options.dir)) : error;
+  KEELSON_RETURN_IF_ERROR(files.rename(building, folder + "/" + SegmentName{}.text()));
+  KEELSON_RETURN_IF_ERROR(files.sync_dir(folder));
+  if (!in_place) KEELSON_RETURN_IF_ERROR(files.rename(folder, options.dir));
+  return files.sync_dir(base::folder_of(options.dir));
 }
 
-IoError Wal::lock(base::FileSystem& files, const WalOptions& options, Use use,
-                  std::vector<HeldSegment>& out) {
-  std::vector<std::string> names;
-  if (IoError error = files.list(options.dir, names); !error.ok()) return error;
+absl::Status Wal::lock(base::FileSystem& files, const WalOptions& options, Use use,
+                       std::vector<HeldSegment>& out) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files.list(options.dir));
   for (const std::string& name : names) {
     HeldSegment held;
     if (!parse_segment_name(name, held.name)) continue;
     std::string path = options.dir + "/" + name;
-    IoError error = use == Use::kWrite ? files.open(path, OpenMode::kReadWrite, 0, held.file)
-                                       : base::open_to_lock(files, path, held.file);
-    if (error.ok()) error = held.file->lock_ofd();
-    if (error.ok()) error = held.file->size(held.bytes);
-    if (!error.ok()) return error;
+    KEELSON_ASSIGN_OR_RETURN(held.file, use == Use::kWrite
+                                            ? files.open(path, OpenMode::kReadWrite, 0)
+                                            : base::open_to_lock(files, path));
+    KEELSON_RETURN_IF_ERROR(held.file->lock(base::LockKind::kOfd));
+    KEELSON_ASSIGN_OR_RETURN(held.bytes, held.file->size());
     out.push_back(std::move(held));
   }
-  return {};
+  return absl::OkStatus();
 }
 
-IoError Wal::open(base::FileSystem& files, const WalOptions& options, const Recovered& recovered,
-                  std::vector<HeldSegment> held, std::unique_ptr<Wal>& out) {
+absl::Status Wal::open(base::FileSystem& files, const WalOptions& options,
+                       const Recovered& recovered, std::vector<HeldSegment> held,
+                       std::unique_ptr<Wal>& out) {
   KEELSON_CHECK(!held.empty() && held.back().name == recovered.segments.back(),
                 "the locked segments are not those that were read");
-  if (IoError error = remove_unfinished(files, options.dir); !error.ok()) return error;
-  if (IoError error = repair(files, options.dir, recovered); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(remove_unfinished(files, options.dir));
+  KEELSON_RETURN_IF_ERROR(repair(files, options.dir, recovered));
   std::unique_ptr<Wal> wal(new Wal(files, options));
   wal->held_ = std::move(held);
   wal->oldest_ = wal->held_.front().name.first.value();
   base::File& tail = *wal->held_.back().file;
-  if (IoError error = clear_tail(tail, recovered.end); !error.ok()) return error;
-  uint64_t size = 0;
-  if (IoError error = tail.size(size); !error.ok()) return error;
-  if (IoError error = fit_tail(files, options, recovered.end, tail, size); !error.ok())
-    return error;
+  KEELSON_RETURN_IF_ERROR(clear_tail(tail, recovered.end));
+  KEELSON_ASSIGN_OR_RETURN(uint64_t size, tail.size());
+  KEELSON_RETURN_IF_ERROR(fit_tail(files, options, recovered.end, tail, size));
   // After a kill of the process alone, what was read may be in the page cache only.
-  if (IoError error = tail.sync_all(); !error.ok()) return error;
-  if (IoError error = files.sync_dir(options.dir); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(tail.sync_all());
+  KEELSON_RETURN_IF_ERROR(files.sync_dir(options.dir));
   wal->metadata_ = recovered.metadata;
   wal->state_ = recovered.state;
   wal->synced_crc_ = wal->crc_ = recovered.crc;
@@ -216,28 +208,29 @@ IoError Wal::open(base::FileSystem& files, const WalOptions& options, const Reco
   wal->reserved_ = size;
   wal->last_index_ = recovered.last;
   out = std::move(wal);
-  return {};
+  return absl::OkStatus();
 }
 
-IoError Wal::reserve(uint64_t bytes) {
-  if (offset_ + bytes <= reserved_) return {};
+absl::Status Wal::reserve(uint64_t bytes) {
+  if (offset_ + bytes <= reserved_) return absl::OkStatus();
   uint64_t wanted = offset_ + bytes;
-  IoError error = held_.back().file->allocate(wanted);
+  absl::Status error = held_.back().file->allocate(wanted);
   if (error.ok()) reserved_ = wanted;
   return error;
 }
 
-IoError Wal::use_spare(uint64_t bytes, bool& used) {
+absl::Status Wal::use_spare(uint64_t bytes, bool& used) {
   used = false;
   {
     std::lock_guard lock(side_mutex_);
-    if (spare_ == nullptr || bytes + metadata_.size() + kHeadRecords > spare_bytes_) return {};
+    if (spare_ == nullptr || bytes + metadata_.size() + kHeadRecords > spare_bytes_)
+      return absl::OkStatus();
   }
   used = true;
   return cut();
 }
 
-IoError Wal::append(std::span<const core::Entry> entries, const core::HardState& state) {
+absl::Status Wal::append(std::span<const core::Entry> entries, const core::HardState& state) {
   char head[core::kMaxEntryHead];
   for (const core::Entry& entry : entries) {
     char* end = core::encode_entry_head(entry, head);
@@ -252,7 +245,7 @@ IoError Wal::append(std::span<const core::Entry> entries, const core::HardState&
   return write_buffer();
 }
 
-IoError Wal::append_snapshot(const SnapshotRecord& record) {
+absl::Status Wal::append_snapshot(const SnapshotRecord& record) {
   KEELSON_CHECK(state_.commit >= record.index, "snapshot record beyond the commit index");
   std::string data;
   encode(record, data);
@@ -262,7 +255,7 @@ IoError Wal::append_snapshot(const SnapshotRecord& record) {
 
 // The record comes first: without the state behind it, which a torn write may cut off, it points
 // beyond what is committed, and no reader looks at it.
-IoError Wal::restart_behind(const SnapshotRecord& record, const core::HardState& state) {
+absl::Status Wal::restart_behind(const SnapshotRecord& record, const core::HardState& state) {
   KEELSON_CHECK(state.commit >= record.index, "snapshot record beyond the commit index");
   std::string data;
   encode(record, data);
@@ -273,8 +266,8 @@ IoError Wal::restart_behind(const SnapshotRecord& record, const core::HardState&
   return write_buffer();
 }
 
-IoError Wal::write_buffer() {
-  IoError error = held_.back().file->write_at(offset_, buffer_);
+absl::Status Wal::write_buffer() {
+  absl::Status error = held_.back().file->write_at(offset_, buffer_);
   offset_ += buffer_.size();
   bytes_written_ += buffer_.size();
   buffer_.clear();
@@ -282,12 +275,12 @@ IoError Wal::write_buffer() {
   return error;
 }
 
-IoError Wal::sync() {
+absl::Status Wal::sync() {
   if (!options_.unsafe_no_fsync) {
-    if (IoError error = held_.back().file->sync_data(); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(held_.back().file->sync_data());
   }
   synced_crc_ = crc_;
-  return offset_ >= std::max(cut_at_, segment_bytes()) ? cut() : IoError{};
+  return offset_ >= std::max(cut_at_, segment_bytes()) ? cut() : absl::OkStatus();
 }
 
 uint64_t Wal::segment_bytes() const {
@@ -297,24 +290,24 @@ uint64_t Wal::segment_bytes() const {
 // Ends the segment at its last record and goes on in the spare. The new file gets its name only
 // when its head is durable, so that a name always stands for a readable segment. Without room for a
 // new segment the old one goes on: its size is no limit to a reader.
-IoError Wal::cut() {
+absl::Status Wal::cut() {
   HeldSegment next{{held_.back().name.sequence + 1, last_index_.next()}, nullptr};
   std::string spare_path;
-  IoError prepared = take_spare(next.file, spare_path);
+  absl::Status prepared = take_spare(next.file, spare_path);
   if (prepared.ok() && kept_room_ > 0) {
     const uint64_t needed = kept_room_ + metadata_.size() + kHeadRecords;
-    uint64_t size = 0;
-    prepared = next.file->size(size);
-    if (prepared.ok() && size < needed) prepared = next.file->allocate(needed);
+    const absl::StatusOr<uint64_t> size = next.file->size();
+    prepared = size.status();
+    if (prepared.ok() && *size < needed) prepared = next.file->allocate(needed);
     if (!prepared.ok()) (void)files_.remove(spare_path);
   }
   if (!prepared.ok()) {
-    if (prepared.code != ENOSPC) return prepared;
+    if (base::errno_of(prepared) != ENOSPC) return prepared;
     cut_at_ = offset_ + kCutAgain;
-    return {};
+    return absl::OkStatus();
   }
-  if (IoError error = held_.back().file->truncate(offset_); !error.ok()) return error;
-  if (IoError error = held_.back().file->sync_all(); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(held_.back().file->truncate(offset_));
+  KEELSON_RETURN_IF_ERROR(held_.back().file->sync_all());
   append_crc_frame(buffer_, crc_);
   append_frame(buffer_, RecordType::kMetadata, metadata_, {}, crc_);
   append_state(buffer_, state_, crc_);
@@ -325,35 +318,35 @@ IoError Wal::cut() {
   }
   held_.push_back(std::move(next));
   offset_ = cut_at_ = 0;
-  if (IoError error = held_.back().file->size(reserved_); !error.ok()) return error;
-  if (IoError error = write_buffer(); !error.ok()) return error;
-  if (IoError error = held_.back().file->sync_all(); !error.ok()) return error;
-  if (IoError e = files_.rename(spare_path, path(held_.back().name.text())); !e.ok()) return e;
+  KEELSON_ASSIGN_OR_RETURN(reserved_, held_.back().file->size());
+  KEELSON_RETURN_IF_ERROR(write_buffer());
+  KEELSON_RETURN_IF_ERROR(held_.back().file->sync_all());
+  KEELSON_RETURN_IF_ERROR(files_.rename(spare_path, path(held_.back().name.text())));
   return files_.sync_dir(options_.dir);
 }
 
 // The prepared spare, or a reserved one at once: the log does not wait for zeros.
-IoError Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spare_path) {
+absl::Status Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spare_path) {
   {
     std::lock_guard lock(side_mutex_);
     spare_path = spare_path_;
     if (spare_ != nullptr) {
       file = std::move(spare_);
-      return {};
+      return absl::OkStatus();
     }
   }
   spare_path = path("cut.tmp");  // not the name that prepare_spare() may be working on
   return make_segment(files_, spare_path, segment_bytes(), false, file);
 }
 
-IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
+absl::Status Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
   {
     std::lock_guard lock(side_mutex_);
-    if (spare_ != nullptr) return {};
+    if (spare_ != nullptr) return absl::OkStatus();
   }
   const std::string making = path(std::to_string(spare_count_ % 2) + ".tmp");
   const uint64_t size = segment_bytes();
-  IoError error;
+  absl::Status error;
   if (making_ == nullptr || size < making_bytes_) {
     making_.reset();
     zeroed_ = 0;
@@ -370,13 +363,13 @@ IoError Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
     return error;
   }
   zeroed_ = end;
-  if (end < size) return {};
+  if (end < size) return absl::OkStatus();
   std::lock_guard lock(side_mutex_);
   spare_ = std::move(making_);
   spare_path_ = making;
   spare_bytes_ = size;
   ++spare_count_;
-  return {};
+  return absl::OkStatus();
 }
 
 // A file that cannot be removed is reused by the next spare.
@@ -403,9 +396,10 @@ void Wal::uncache_finished() {
   std::unique_lock lock(side_mutex_);
   const std::string finished = std::exchange(finished_path_, {});
   lock.unlock();
-  std::unique_ptr<base::File> file;
-  if (!finished.empty() && files_.open(finished, OpenMode::kRead, 0, file).ok())
-    file->forget_cached();
+  if (finished.empty()) return;
+  const absl::StatusOr<std::unique_ptr<base::File>> file =
+      files_.open(finished, OpenMode::kRead, 0);
+  if (file.ok()) (*file)->forget_cached();
 }
 
 size_t Wal::releasable(Index index, bool all) const {
@@ -442,15 +436,15 @@ bool Wal::release(Index index, bool all) {
 
 // The oldest first, and none behind one that cannot be removed, so that no gap is ever left; the
 // directory is synced behind the last.
-IoError Wal::remove_released(bool& more) {
+absl::Status Wal::remove_released(bool& more) {
   more = false;
   HeldSegment oldest;
   {
     std::lock_guard lock(side_mutex_);
-    if (released_.empty()) return {};
+    if (released_.empty()) return absl::OkStatus();
     const std::string oldest_path = path(released_.front().name.text());
-    IoError error = files_.remove(oldest_path);
-    const bool archived = error.code == ENOENT && released_.front().file == nullptr;
+    absl::Status error = files_.remove(oldest_path);
+    const bool archived = base::errno_of(error) == ENOENT && released_.front().file == nullptr;
     if (!error.ok() && !archived) return error;
     oldest = std::move(released_.front());
     released_.pop_front();
@@ -458,7 +452,7 @@ IoError Wal::remove_released(bool& more) {
     oldest_ = (more ? released_.front().name.first : oldest_held_).value();
   }
   if (oldest.file != nullptr) base::close_in_steps(std::move(oldest.file));
-  return more ? IoError{} : files_.sync_dir(options_.dir);
+  return more ? absl::OkStatus() : files_.sync_dir(options_.dir);
 }
 
 }  // namespace keelson::wal

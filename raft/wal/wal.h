@@ -40,46 +40,46 @@ struct HeldSegment {
 class Wal {
  public:
   // Whether there is a log in `dir`, by etcd's rule: any file whose name ends in .wal.
-  static base::IoError exists(base::FileSystem& files, const std::string& dir, bool& out);
+  static absl::Status exists(base::FileSystem& files, const std::string& dir, bool& out);
   // Builds a log with the first records: either the whole log is there after a crash, or none. As
   // etcd it builds in `dir`.tmp and renames that into place; where `dir` is there already, which
   // may be a mount, in it. REQUIRES: no log in `dir`, and the folder above it is there.
-  static base::IoError create(base::FileSystem& files, const WalOptions& options,
-                              const std::string& metadata);
+  static absl::Status create(base::FileSystem& files, const WalOptions& options,
+                             const std::string& metadata);
   // Locks every segment in `options.dir`, ascending, before anything is read: a repair must not
   // touch the log of a running server. EWOULDBLOCK when another process has it. Nothing is changed;
   // to be read only, a log may lie where nothing can be written.
   enum class Use : uint8_t { kWrite, kRead };
-  static base::IoError lock(base::FileSystem& files, const WalOptions& options, Use use,
-                            std::vector<HeldSegment>& out);
+  static absl::Status lock(base::FileSystem& files, const WalOptions& options, Use use,
+                           std::vector<HeldSegment>& out);
   // Opens for appending behind what was recovered: removes segments without a name, cuts a torn
   // tail, zeroes everything behind the last good record, and syncs, so that all that was read is
   // durable. `held` is what lock() gave.
-  static base::IoError open(base::FileSystem& files, const WalOptions& options,
-                            const Recovered& recovered, std::vector<HeldSegment> held,
-                            std::unique_ptr<Wal>& out);
+  static absl::Status open(base::FileSystem& files, const WalOptions& options,
+                           const Recovered& recovered, std::vector<HeldSegment> held,
+                           std::unique_ptr<Wal>& out);
 
   // Makes room for `bytes` more on the disk. An error (a full disk) leaves the log as it was.
-  base::IoError reserve(uint64_t bytes);
+  absl::Status reserve(uint64_t bytes);
   uint64_t room() const { return reserved_ - std::min(reserved_, offset_); }  // already reserved
   // So much of room() is kept through a change of segments and trim_tail().
   void keep_room(uint64_t bytes) { kept_room_ = bytes; }
   uint64_t kept_room() const { return kept_room_; }
   // On a full disk: goes on in the spare, if there is one and `bytes` fit into it; `used` tells. An
   // error is as final as one of sync(). REQUIRES: everything appended was synced.
-  base::IoError use_spare(uint64_t bytes, bool& used);
+  absl::Status use_spare(uint64_t bytes, bool& used);
   // Appends the entries, then the state if it changed, in one write.
-  base::IoError append(std::span<const core::Entry> entries, const core::HardState& state);
+  absl::Status append(std::span<const core::Entry> entries, const core::HardState& state);
   // Appends a snapshot record. REQUIRES: a state with commit >= its index was appended before.
-  base::IoError append_snapshot(const SnapshotRecord& record);
+  absl::Status append_snapshot(const SnapshotRecord& record);
   // The state machine has got a state from elsewhere: the log goes on behind it, and what it holds
   // counts no more. REQUIRES: state.commit >= record.index.
-  base::IoError restart_behind(const SnapshotRecord& record, const core::HardState& state);
+  absl::Status restart_behind(const SnapshotRecord& record, const core::HardState& state);
   // Everything appended is durable on return. Cuts to a new segment when this one is full.
-  base::IoError sync();
+  absl::Status sync();
   // The same before this one is full, if the disk has room. REQUIRES: everything appended was
   // synced.
-  base::IoError begin_segment() { return cut(); }
+  absl::Status begin_segment() { return cut(); }
   // The index after the last entry written, and the first index of the current segment.
   Index next_index() const { return last_index_.next(); }
   Index segment_start() const { return held_.back().name.first; }
@@ -95,7 +95,7 @@ class Wal {
   // a sync in it changes no metadata. Nothing to do when there is one. With `at_most` bytes of
   // zeros in a call it takes several, and the disk is never busy with them for long. Any thread,
   // one at a time. Without `zero_fill`, those bytes are only reserved.
-  base::IoError prepare_spare(uint64_t at_most = UINT64_MAX, bool zero_fill = true);
+  absl::Status prepare_spare(uint64_t at_most = UINT64_MAX, bool zero_fill = true);
   // Frees the space of the spare, finished or not. The thread of prepare_spare().
   void drop_spare();
   // Frees the unused space of the current segment, but for that of a segment on a tight disk.
@@ -106,7 +106,7 @@ class Wal {
   // Removes the oldest segment that was given up; `more` tells whether to go on with the next
   // (after an error: with a later release). Freeing one costs about 10 ms, which the log thread
   // must not spend. Any thread, one at a time.
-  base::IoError remove_released(bool& more);
+  absl::Status remove_released(bool& more);
   // While the disk is tight, segments are an eighth of their size, and no more than one is kept on
   // release, unless `min_segments` keeps all. Any thread.
   void set_tight(bool tight) { tight_.store(tight, std::memory_order_relaxed); }
@@ -122,9 +122,9 @@ class Wal {
   Wal(base::FileSystem& files, WalOptions options) : files_(files), options_(std::move(options)) {}
   std::string path(const std::string& name) const { return options_.dir + "/" + name; }
   size_t releasable(Index index, bool all) const;
-  base::IoError cut();
-  base::IoError take_spare(std::unique_ptr<base::File>& file, std::string& spare_path);
-  base::IoError write_buffer();
+  absl::Status cut();
+  absl::Status take_spare(std::unique_ptr<base::File>& file, std::string& spare_path);
+  absl::Status write_buffer();
 
   base::FileSystem& files_;
   const WalOptions options_;

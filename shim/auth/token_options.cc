@@ -13,9 +13,9 @@ namespace {
 
 absl::Status read_key_file(base::FileSystem& files, const std::string& path, std::string& out) {
   constexpr size_t kMaxBytes = 1 << 20;
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
-  KEELSON_RETURN_IF_ERROR(file->read_at(0, kMaxBytes + 1, out).status());
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kRead, 0));
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, kMaxBytes + 1, out));
   if (out.size() > kMaxBytes) return absl::InvalidArgumentError(path + " is larger than 1 MiB");
   return absl::OkStatus();
 }

@@ -15,7 +15,7 @@ absl::Status fetch_snapshot(const Target& target, base::File& file) {
   const base::Duration timeout = std::chrono::minutes(5);
   KEELSON_ASSIGN_OR_RETURN(const auto connection, Connection::open(target, timeout));
   uint64_t size = 0;
-  base::IoError error;
+  absl::Status error;
   const auto append = [&](const etcdserverpb::SnapshotResponse& response) {
     error = file.write_at(size, response.blob());
     size += response.blob().size();
@@ -27,7 +27,7 @@ absl::Status fetch_snapshot(const Target& target, base::File& file) {
     StreamRunner runner(context, timeout);
     return runner.read(*stub.PrepareAsyncSnapshot(context, request, runner.queue()), append);
   });
-  return error.ok() ? status : error.status();
+  return error.ok() ? status : error;
 }
 
 }  // namespace keelson::client

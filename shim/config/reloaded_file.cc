@@ -21,14 +21,13 @@ std::optional<absl::StatusOr<std::string>> ReloadedFile::poll() {
 
 absl::StatusOr<std::string> ReloadedFile::read_text() const {
   constexpr size_t kMaxBytes = size_t{16} << 20;
-  base::FileInfo info;
-  KEELSON_RETURN_IF_ERROR(files_.stat(path_, info).status());
+  KEELSON_ASSIGN_OR_RETURN(const base::FileInfo info, files_.stat(path_));
   if (info.kind != base::FileInfo::Kind::kFile || info.size > kMaxBytes)
     return absl::InvalidArgumentError("expected a regular file of at most 16 MiB");
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files_.open(path_, base::OpenMode::kRead, 0, file).status());
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files_.open(path_, base::OpenMode::kRead, 0));
   std::string text;
-  KEELSON_RETURN_IF_ERROR(file->read_at(0, info.size, text).status());
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, info.size, text));
   return text;
 }
 

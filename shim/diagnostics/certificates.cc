@@ -35,11 +35,10 @@ struct PemFiles {
   PemFiles& operator=(const PemFiles&) = delete;
 
   static absl::Status read(base::FileSystem& files, const std::string& path, std::string& out) {
-    std::unique_ptr<base::File> file;
-    uint64_t size = 0;
-    KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
-    KEELSON_RETURN_IF_ERROR(file->size(size).status());
-    return file->read_at(0, std::min(size, kMaxPemBytes), out).status();
+    KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                             files.open(path, base::OpenMode::kRead, 0));
+    KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
+    return file->read_at(0, std::min(size, kMaxPemBytes), out);
   }
 
   absl::Status status;

@@ -29,8 +29,8 @@ using LogPtr = std::unique_ptr<backends::Log>;
 
 absl::StatusOr<std::unique_ptr<native::CheckpointFile>> open_restored(const std::string& path,
                                                                       base::FileSystem& files) {
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kRead, 0));
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<native::CheckpointFile> rows,
                            native::CheckpointFile::open(std::move(file)));
   if (rows->sealed()) {

@@ -392,9 +392,9 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
 }
 
 void check_directory_permissions(const std::string& directory, const Runtime& runtime) {
-  uint32_t mode = 0;
-  if (directory.empty() || !runtime.files.permissions(directory, mode).ok()) return;
-  if ((mode & 0077) == 0) return;
+  if (directory.empty()) return;
+  const absl::StatusOr<uint32_t> mode = runtime.files.permissions(directory);
+  if (!mode.ok() || (*mode & 0077) == 0) return;
   KEELSON_LOG(runtime.logger, kWarn, "check file permission",
               {"error", "other users have access to the directory \"" + directory +
                             "\"; run chmod 700 on it"});

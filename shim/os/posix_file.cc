@@ -17,15 +17,17 @@
 #include <fstream>
 #include <utility>
 
+#include "api/base/status.h"
+
 namespace keelson::os {
 
 namespace {
-using base::IoError;
+constexpr off_t kFarByteOffset = off_t{1} << 62;
 
 // A quota that is used up is a full disk: callers know one of them.
-IoError failed(const char* call, const std::string& path, int code = errno) {
+absl::Status failed(const char* call, const std::string& path, int code = errno) {
   if (code == EDQUOT) code = ENOSPC;
-  return {code, std::string(call) + " " + path};
+  return base::io_error(code, std::string(call) + " " + path);
 }
 
 // Repeats a system call that a signal interrupted.
@@ -41,7 +43,7 @@ class PosixFile : public base::File {
   PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
   ~PosixFile() override { ::close(fd_); }
 
-  IoError read_at(uint64_t offset, size_t size, std::string& out) override {
+  absl::Status read_at(uint64_t offset, size_t size, std::string& out) override {
     out.resize(size);
     size_t done = 0;
     while (done < size) {
@@ -53,7 +55,7 @@ class PosixFile : public base::File {
       done += static_cast<size_t>(n);
     }
     out.resize(done);
-    return {};
+    return absl::OkStatus();
   }
 
   bool read_cached(uint64_t offset, size_t size, std::string& out) override {
@@ -64,7 +66,7 @@ class PosixFile : public base::File {
   }
 
   // O_DIRECT needs a handle of its own, since other threads read unaligned ranges from this one.
-  IoError read_uncached(uint64_t offset, size_t size, std::string& out) override {
+  absl::Status read_uncached(uint64_t offset, size_t size, std::string& out) override {
     constexpr size_t kAlignment = 4096;
     const std::string link = "/proc/self/fd/" + std::to_string(fd_);
     const int direct = ::open(link.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
@@ -76,10 +78,10 @@ class PosixFile : public base::File {
         [&] { return ::pread(direct, out.data() + skip, size, static_cast<off_t>(offset)); });
     if (count < 0) return errno == EINVAL ? read_at(offset, size, out) : failed("pread", path_);
     out.erase(0, skip).resize(static_cast<size_t>(count));
-    return {};
+    return absl::OkStatus();
   }
 
-  IoError write_at(uint64_t offset, std::string_view bytes) override {
+  absl::Status write_at(uint64_t offset, std::string_view bytes) override {
     while (!bytes.empty()) {
       ssize_t n = uninterrupted(
           [&] { return ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset)); });
@@ -87,16 +89,17 @@ class PosixFile : public base::File {
       bytes.remove_prefix(static_cast<size_t>(n));
       offset += static_cast<uint64_t>(n);
     }
-    return {};
+    return absl::OkStatus();
   }
 
   // EINTR is retried: the sync had not begun. Any other failure is the caller's to treat as final.
-  IoError sync_data() override {
-    return uninterrupted([&] { return ::fdatasync(fd_); }) == 0 ? IoError{}
+  absl::Status sync_data() override {
+    return uninterrupted([&] { return ::fdatasync(fd_); }) == 0 ? absl::OkStatus()
                                                                 : failed("fdatasync", path_);
   }
-  IoError sync_all() override {
-    return uninterrupted([&] { return ::fsync(fd_); }) == 0 ? IoError{} : failed("fsync", path_);
+  absl::Status sync_all() override {
+    return uninterrupted([&] { return ::fsync(fd_); }) == 0 ? absl::OkStatus()
+                                                            : failed("fsync", path_);
   }
   void prefetch(uint64_t offset, size_t size) override {
     (void)::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
@@ -107,33 +110,31 @@ class PosixFile : public base::File {
     (void)::fallocate(fd_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
                       static_cast<off_t>(size));
   }
-  IoError truncate(uint64_t size) override {
+  absl::Status truncate(uint64_t size) override {
     return uninterrupted([&] { return ::ftruncate(fd_, static_cast<off_t>(size)); }) == 0
-               ? IoError{}
+               ? absl::OkStatus()
                : failed("ftruncate", path_);
   }
 
   // A file system without fallocate is left as it is: reservation is an optimisation there, and a
   // full disk shows at the write.
-  IoError allocate(uint64_t size) override {
+  absl::Status allocate(uint64_t size) override {
     if (uninterrupted([&] { return ::fallocate(fd_, 0, 0, static_cast<off_t>(size)); }) == 0) {
-      return {};
+      return absl::OkStatus();
     }
     if (errno == EOPNOTSUPP || errno == ENOSYS) return truncate(size);
     return failed("fallocate", path_);
   }
 
-  IoError size(uint64_t& out) override {
+  absl::StatusOr<uint64_t> size() override {
     struct stat info {};
     if (::fstat(fd_, &info) != 0) return failed("fstat", path_);
-    out = static_cast<uint64_t>(info.st_size);
-    return {};
+    return static_cast<uint64_t>(info.st_size);
   }
-  IoError names(uint64_t& out) override {
+  absl::StatusOr<uint64_t> names() override {
     struct stat info {};
     if (::fstat(fd_, &info) != 0) return failed("fstat", path_);
-    out = info.st_nlink;
-    return {};
+    return info.st_nlink;
   }
 
   // Linux grants a write lease only to a file's only handle. It cannot see readers on other hosts,
@@ -160,30 +161,42 @@ class PosixFile : public base::File {
     return ::fcntl(fd_, F_SETLEASE, F_UNLCK) == 0 ? OtherHandles::kNone : OtherHandles::kUnknown;
   }
 
-  // As etcd: an open-file-description lock on the whole file, flock where the kernel has none.
-  IoError lock_ofd() override { return lock_bytes(0, 0); }
-  IoError lock_byte(uint64_t at) override { return lock_bytes(static_cast<off_t>(at), 1); }
-  IoError lock_flock() override {
-    if (::flock(fd_, LOCK_EX | LOCK_NB) == 0) return {};
-    return errno == EBADF ? lock_shared() : failed("flock", path_);
-  }
-  IoError lock_shared() override {
-    return ::flock(fd_, LOCK_SH | LOCK_NB) == 0 ? IoError{} : failed("flock", path_);
+  absl::Status lock(base::LockKind kind) override {
+    switch (kind) {
+      case base::LockKind::kOfd:
+        return lock_bytes(0, 0);
+      case base::LockKind::kFarByte:
+        return lock_bytes(kFarByteOffset, 1);
+      case base::LockKind::kFlock:
+        return lock_flock();
+      case base::LockKind::kSharedFlock:
+        return lock_shared();
+    }
+    return failed("lock", path_, EINVAL);
   }
 
  private:
-  // A size of 0 is all there is and will be.
-  IoError lock_bytes(off_t start, off_t size) {
+  absl::Status lock_flock() {
+    if (::flock(fd_, LOCK_EX | LOCK_NB) == 0) return absl::OkStatus();
+    return errno == EBADF ? lock_shared() : failed("flock", path_);
+  }
+  absl::Status lock_shared() {
+    return ::flock(fd_, LOCK_SH | LOCK_NB) == 0 ? absl::OkStatus() : failed("flock", path_);
+  }
+
+  // As etcd: an open-file-description lock, flock where the kernel has none. A size of 0 is all
+  // there is and will be.
+  absl::Status lock_bytes(off_t start, off_t size) {
     struct flock lock {};
     lock.l_type = F_WRLCK;
     lock.l_whence = SEEK_SET;
     lock.l_start = start;
     lock.l_len = size;
-    if (::fcntl(fd_, F_OFD_SETLK, &lock) == 0) return {};
+    if (::fcntl(fd_, F_OFD_SETLK, &lock) == 0) return absl::OkStatus();
     if (errno == EINVAL) return lock_flock();
     if (errno == EBADF) {  // open for reading only
       lock.l_type = F_RDLCK;
-      if (::fcntl(fd_, F_OFD_SETLK, &lock) == 0) return {};
+      if (::fcntl(fd_, F_OFD_SETLK, &lock) == 0) return absl::OkStatus();
     }
     int code = errno == EACCES || errno == EAGAIN ? EWOULDBLOCK : errno;
     return failed("lock", path_, code);
@@ -219,25 +232,24 @@ bool is_root_of_the_host() {
 
 class PosixFileSystem : public base::FileSystem {
  public:
-  IoError open(const std::string& path, base::OpenMode mode, uint32_t permissions,
-               std::unique_ptr<base::File>& out) override {
+  absl::StatusOr<std::unique_ptr<base::File>> open(const std::string& path, base::OpenMode mode,
+                                                   uint32_t permissions) override {
     int fd = uninterrupted(
         [&] { return ::open(path.c_str(), open_flags(mode) | O_CLOEXEC, permissions); });
     if (fd < 0) return failed("open", path);
-    out = std::make_unique<PosixFile>(fd, path);
-    return {};
+    return std::make_unique<PosixFile>(fd, path);
   }
 
-  IoError make_dir(const std::string& path, uint32_t permissions) override {
-    if (::mkdir(path.c_str(), permissions) == 0) return {};
+  absl::Status make_dir(const std::string& path, uint32_t permissions) override {
+    if (::mkdir(path.c_str(), permissions) == 0) return absl::OkStatus();
     int code = errno;
     struct stat info {};
     bool there = code == EEXIST && ::stat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode);
-    return there ? IoError{} : failed("mkdir", path, code);
+    return there ? absl::OkStatus() : failed("mkdir", path, code);
   }
 
-  IoError list(const std::string& path, std::vector<std::string>& names) override {
-    names.clear();
+  absl::StatusOr<std::vector<std::string>> list(const std::string& path) override {
+    std::vector<std::string> names;
     DIR* dir = ::opendir(path.c_str());
     if (dir == nullptr) return failed("opendir", path);
     errno = 0;
@@ -249,82 +261,79 @@ class PosixFileSystem : public base::FileSystem {
     ::closedir(dir);
     if (code != 0) return failed("readdir", path, code);
     std::sort(names.begin(), names.end());
-    return {};
+    return names;
   }
 
-  IoError rename(const std::string& from, const std::string& to) override {
-    return ::rename(from.c_str(), to.c_str()) == 0 ? IoError{} : failed("rename", from);
+  absl::Status rename(const std::string& from, const std::string& to) override {
+    return ::rename(from.c_str(), to.c_str()) == 0 ? absl::OkStatus() : failed("rename", from);
   }
-  IoError remove(const std::string& path) override {
-    if (::unlink(path.c_str()) == 0) return {};
-    if (errno == EISDIR && ::rmdir(path.c_str()) == 0) return {};
+  absl::Status remove(const std::string& path) override {
+    if (::unlink(path.c_str()) == 0) return absl::OkStatus();
+    if (errno == EISDIR && ::rmdir(path.c_str()) == 0) return absl::OkStatus();
     return failed("remove", path);
   }
   bool exists(const std::string& path) override { return ::access(path.c_str(), F_OK) == 0; }
 
-  IoError stat(const std::string& path, base::FileInfo& out) override {
+  absl::StatusOr<base::FileInfo> stat(const std::string& path) override {
     using enum base::FileInfo::Kind;
     struct stat info {};
     if (::lstat(path.c_str(), &info) != 0) return failed("stat", path);
+    base::FileInfo out;
     out.link = S_ISLNK(info.st_mode);
     if (out.link && ::stat(path.c_str(), &info) != 0) return failed("stat", path);
     out.kind = S_ISREG(info.st_mode) ? kFile : S_ISDIR(info.st_mode) ? kFolder : kOther;
     out.size = static_cast<uint64_t>(info.st_size);
-    return {};
+    return out;
   }
 
-  IoError sync_dir(const std::string& path) override {
+  absl::Status sync_dir(const std::string& path) override {
     int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return failed("open", path);
     int result = uninterrupted([&] { return ::fsync(fd); });
     int code = errno;
     ::close(fd);
-    return result == 0 ? IoError{} : failed("fsync", path, code);
+    return result == 0 ? absl::OkStatus() : failed("fsync", path, code);
   }
 
-  IoError device(const std::string& path, uint64_t& out) override {
+  absl::StatusOr<uint64_t> device(const std::string& path) override {
     struct stat info {};
     if (::stat(path.c_str(), &info) != 0) return failed("stat", path);
-    out = info.st_dev;
-    return {};
+    return info.st_dev;
   }
-  IoError free_bytes(const std::string& path, uint64_t& out) override {
+  absl::StatusOr<uint64_t> free_bytes(const std::string& path) override {
     struct statfs info {};
     if (::statfs(path.c_str(), &info) != 0) return failed("statfs", path);
     const auto block = static_cast<uint64_t>(info.f_frsize);
-    out = info.f_blocks == 0 ? kUnlimitedBytes : std::min(info.f_bavail * block, kUnlimitedBytes);
+    uint64_t out =
+        info.f_blocks == 0 ? kUnlimitedBytes : std::min(info.f_bavail * block, kUnlimitedBytes);
     // Of the blocks that ext4 reserves, it keeps this much from root too.
     constexpr uint64_t kExt4OwnBlocks = 4096;
     if (info.f_type == EXT4_SUPER_MAGIC && info.f_bfree > kExt4OwnBlocks && is_root_of_the_host())
       out = std::max(out, (info.f_bfree - kExt4OwnBlocks) * block);
-    return {};
+    return out;
   }
 
-  IoError resolve(const std::string& path, std::string& out) override {
+  absl::StatusOr<std::string> resolve(const std::string& path) override {
     constexpr int kMostLinks = 40;  // as the kernel
-    return resolve(path, kMostLinks, out);
+    return resolve(path, kMostLinks);
   }
 
-  IoError permissions(const std::string& path, uint32_t& out) override {
+  absl::StatusOr<uint32_t> permissions(const std::string& path) override {
     struct stat info {};
     if (::stat(path.c_str(), &info) != 0) return failed("stat", path);
-    out = info.st_mode & 07777;
-    return {};
+    return info.st_mode & 07777;
   }
-  IoError set_permissions(const std::string& path, uint32_t bits) override {
-    return ::chmod(path.c_str(), bits) == 0 ? IoError{} : failed("chmod", path);
+  absl::Status set_permissions(const std::string& path, uint32_t bits) override {
+    return ::chmod(path.c_str(), bits) == 0 ? absl::OkStatus() : failed("chmod", path);
   }
 
  private:
   // realpath() wants everything to be there; of what is not, the folder is resolved, and a link to
   // it followed.
-  static IoError resolve(const std::string& path, int links, std::string& out) {
+  static absl::StatusOr<std::string> resolve(const std::string& path, int links) {
     const std::unique_ptr<char, decltype(&std::free)> whole(::realpath(path.c_str(), nullptr),
                                                             &std::free);
-    if (whole != nullptr) {
-      out = whole.get();
-      return {};
-    }
+    if (whole != nullptr) return std::string(whole.get());
     if (errno != ENOENT) return failed("realpath", path);
     const size_t slash = path.rfind('/');
     std::string folder = slash == std::string::npos ? "." : path.substr(0, slash);
@@ -334,13 +343,13 @@ class PosixFileSystem : public base::FileSystem {
     if (size > 0) {
       if (links == 0) return failed("realpath", path, ELOOP);
       const std::string to(target, static_cast<size_t>(size));
-      return resolve(to.starts_with('/') ? to : folder + "/" + to, links - 1, out);
+      return resolve(to.starts_with('/') ? to : folder + "/" + to, links - 1);
     }
     if (folder == path || links == 0) return failed("realpath", path, ENOENT);
-    IoError error = resolve(folder, links - 1, out);
+    KEELSON_ASSIGN_OR_RETURN(std::string out, resolve(folder, links - 1));
     if (out != "/") out += '/';
     out += path.substr(slash == std::string::npos ? 0 : slash + 1);
-    return error;
+    return out;
   }
 };
 }  // namespace

@@ -31,26 +31,25 @@ absl::Status FileLog::start(backends::LogListener& listener) {
   listener_ = &listener;
   const std::string path = directory_ + "/log";
   const auto mode = files_.exists(path) ? base::OpenMode::kReadWrite : base::OpenMode::kCreateNew;
-  KEELSON_RETURN_IF_ERROR(files_.open(path, mode, 0600, file_).status());
-  if (!file_->lock_flock().ok())
+  KEELSON_ASSIGN_OR_RETURN(file_, files_.open(path, mode, 0600));
+  if (!file_->lock(base::LockKind::kFlock).ok())
     return absl::FailedPreconditionError("another process uses " + path);
-  KEELSON_RETURN_IF_ERROR(files_.sync_dir(directory_).status());
+  KEELSON_RETURN_IF_ERROR(files_.sync_dir(directory_));
   listener.on_leadership({identity().member, true, kTerm});
   // The first entry adds this member. It follows from the flags, so it is not saved.
   deliver(kAdd + peer_urls_, 0);
   KEELSON_RETURN_IF_ERROR(replay());
   KEELSON_RETURN_IF_ERROR(listener.refusal());
-  KEELSON_RETURN_IF_ERROR(file_->truncate(size_).status());
-  return file_->sync_all().status();
+  KEELSON_RETURN_IF_ERROR(file_->truncate(size_));
+  return file_->sync_all();
 }
 
 // Takes the first bad record for a write that a crash has torn. A production log must also tell
 // that from damage in the middle of the file.
 absl::Status FileLog::replay() {
-  uint64_t file_size = 0;
   std::string bytes;
-  KEELSON_RETURN_IF_ERROR(file_->size(file_size).status());
-  KEELSON_RETURN_IF_ERROR(file_->read_at(0, file_size, bytes).status());
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t file_size, file_->size());
+  KEELSON_RETURN_IF_ERROR(file_->read_at(0, file_size, bytes));
   for (std::string_view rest = bytes; rest.size() >= kHeaderBytes;) {
     const std::string_view record = rest.substr(0, kHeaderBytes + base::load_le32(&rest[4]));
     if (base::crc32c(0, record.substr(4)) != base::load_le32(record.data())) break;

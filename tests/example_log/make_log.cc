@@ -12,8 +12,8 @@ absl::StatusOr<std::unique_ptr<backends::Log>> make_log(const Startup& startup,
   if (startup.config.data_dir.empty() || startup.flags().is_set("encryption-config"))
     return absl::InvalidArgumentError("the example log needs --data-dir, and cannot encrypt");
   const std::string member = startup.config.data_dir + "/member";  // backups identify it
-  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(startup.config.data_dir, 0700).status());
-  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(member, 0700).status());
+  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(startup.config.data_dir, 0700));
+  KEELSON_RETURN_IF_ERROR(runtime.files.make_dir(member, 0700));
   return std::make_unique<example::FileLog>(member, startup.peer_urls, runtime.files,
                                             runtime.threads, runtime.clock);
 }

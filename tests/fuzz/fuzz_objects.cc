@@ -73,10 +73,8 @@ Environment environment_of(Headers variables) {
 }
 
 void write_file(base::FileSystem& files, const std::string& path, std::string_view bytes) {
-  std::unique_ptr<base::File> file;
-  KEELSON_CHECK(
-      files.open(path, base::OpenMode::kCreate, 0600, file).ok() && file->write_at(0, bytes).ok(),
-      "the simulated disk works");
+  const auto file = files.open(path, base::OpenMode::kCreate, 0600);
+  KEELSON_CHECK(file.ok() && (*file)->write_at(0, bytes).ok(), "the simulated disk works");
 }
 
 void check_endpoint(const Endpoint& endpoint) {

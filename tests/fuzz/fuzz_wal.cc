@@ -17,9 +17,8 @@ using namespace keelson;
 
 namespace {
 void put_file(tests::SimDisk& disk, const std::string& path, std::string_view bytes) {
-  std::unique_ptr<base::File> file;
-  if (!disk.open(path, base::OpenMode::kCreate, 0600, file).ok()) std::abort();
-  if (!file->write_at(0, bytes).ok()) std::abort();
+  const auto file = disk.open(path, base::OpenMode::kCreate, 0600);
+  if (!file.ok() || !(*file)->write_at(0, bytes).ok()) std::abort();
 }
 
 // Frames made of the input, with right checksums, so that it reaches what is behind them: a type, a

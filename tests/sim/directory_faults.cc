@@ -13,9 +13,8 @@ namespace {
 constexpr const char* kDatabase = "/data/member/snap/db";
 
 bool write_file(tests::SimDisk& disk, const std::string& path, const std::string& bytes) {
-  std::unique_ptr<base::File> file;
-  return disk.open(path, base::OpenMode::kCreate, 0600, file).ok() &&
-         file->write_at(0, bytes).ok() && file->sync_all().ok() &&
+  const auto file = disk.open(path, base::OpenMode::kCreate, 0600);
+  return file.ok() && (*file)->write_at(0, bytes).ok() && (*file)->sync_all().ok() &&
          disk.sync_dir(base::folder_of(path)).ok();
 }
 
@@ -32,8 +31,7 @@ void Machine::set_disk_full(bool full) {
 
 void Machine::rot(tests::SeededRandom& choice) {
   const std::string folder = "/data/member/wal/";
-  std::vector<std::string> names;
-  (void)disk.list(folder, names);
+  auto names = disk.list(folder).value_or(std::vector<std::string>());
   std::erase_if(names, [](const std::string& name) { return !name.ends_with(".wal"); });
   const bool log = !disk.exists(kDatabase) || choice.chance(50);
   const std::string path = log ? folder + names.at(choice.below(names.size())) : kDatabase;
@@ -84,8 +82,7 @@ bool Machine::undo_damage() {
 Machine::Files Machine::copy_files() {
   Files out;
   for (const std::string folder : {"/data/member/wal/", "/data/member/snap/"}) {
-    std::vector<std::string> names;
-    (void)disk.list(folder, names);
+    auto names = disk.list(folder).value_or(std::vector<std::string>());
     for (const std::string& name : names) out[folder + name] = disk.contents(folder + name);
   }
   return out;

@@ -38,8 +38,7 @@ inline std::string encryption_file(const std::string& providers,
 }
 
 inline void write_file(base::FileSystem& files, const std::string& path, const std::string& text) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files.open(path, base::OpenMode::kCreate, 0600, file).ok());
+  const std::unique_ptr<base::File> file = files.open(path, base::OpenMode::kCreate, 0600).value();
   ASSERT_TRUE(file->write_at(0, text).ok());
 }
 

@@ -11,31 +11,28 @@ class MemoryFile : public base::File {
  public:
   std::string bytes;
 
-  base::IoError read_at(uint64_t offset, size_t size, std::string& out) override {
+  absl::Status read_at(uint64_t offset, size_t size, std::string& out) override {
     out = offset >= bytes.size() ? "" : bytes.substr(offset, size);
-    return {};
+    return absl::OkStatus();
   }
-  base::IoError write_at(uint64_t offset, std::string_view data) override {
+  absl::Status write_at(uint64_t offset, std::string_view data) override {
     if (bytes.size() < offset + data.size()) bytes.resize(offset + data.size());
     bytes.replace(offset, data.size(), data);
-    return {};
+    return absl::OkStatus();
   }
-  base::IoError sync_data() override { return {}; }
-  base::IoError sync_all() override { return {}; }
-  base::IoError truncate(uint64_t size) override {
+  absl::Status sync_data() override { return absl::OkStatus(); }
+  absl::Status sync_all() override { return absl::OkStatus(); }
+  absl::Status truncate(uint64_t size) override {
     bytes.resize(size);
-    return {};
+    return absl::OkStatus();
   }
-  base::IoError allocate(uint64_t size) override {
+  absl::Status allocate(uint64_t size) override {
     if (bytes.size() < size) bytes.resize(size);
-    return {};
+    return absl::OkStatus();
   }
-  base::IoError size(uint64_t& out) override {
-    out = bytes.size();
-    return {};
-  }
-  base::IoError lock_ofd() override { return {}; }
-  base::IoError lock_flock() override { return {}; }
+  absl::StatusOr<uint64_t> size() override { return bytes.size(); }
+  absl::StatusOr<uint64_t> names() override { return 0; }
+  absl::Status lock(base::LockKind) override { return absl::OkStatus(); }
 };
 
 }  // namespace keelson::tests

@@ -4,10 +4,11 @@
 #include <cerrno>
 #include <utility>
 
+#include "api/base/status.h"
+
 namespace keelson::tests {
 
 namespace {
-using base::IoError;
 constexpr uint64_t kSector = 512;
 }  // namespace
 
@@ -25,65 +26,69 @@ class SimFile : public base::File {
     if (flock_) node_->flocked = false;
   }
 
-  IoError read_at(uint64_t offset, size_t size, std::string& out) override {
+  absl::Status read_at(uint64_t offset, size_t size, std::string& out) override {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, "read " + path_};
+    if (stale()) return base::io_error(EIO, "read " + path_);
     if (disk_.failing_reads_ > 0) {
       --disk_.failing_reads_;
-      return {EIO, "read " + path_};
+      return base::io_error(EIO, "read " + path_);
     }
     out = offset >= node_->bytes.size() ? "" : node_->bytes.substr(offset, size);
-    return {};
+    return absl::OkStatus();
   }
-  IoError write_at(uint64_t offset, std::string_view bytes) override {
+  absl::Status write_at(uint64_t offset, std::string_view bytes) override {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, "write " + path_};
-    IoError error = disk_.change("write " + path_);
+    if (stale()) return base::io_error(EIO, "write " + path_);
+    absl::Status error = disk_.change("write " + path_);
     // A write at which the disk dies may have reached it.
     if (!error.ok() && !disk_.coin()) return error;
-    IoError written = disk_.write(*node_, offset, bytes, path_);
+    absl::Status written = disk_.write(*node_, offset, bytes, path_);
     return error.ok() ? written : error;
   }
-  IoError sync_data() override { return sync("fdatasync "); }
-  IoError sync_all() override { return sync("fsync "); }
+  absl::Status sync_data() override { return sync("fdatasync "); }
+  absl::Status sync_all() override { return sync("fsync "); }
   void forget_cached() override {
     std::lock_guard lock(disk_.mutex_);
     if (!stale()) SimDisk::forget_cached(*node_);
   }
-  IoError truncate(uint64_t size) override {
+  absl::Status truncate(uint64_t size) override {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, "truncate " + path_};
-    if (IoError error = disk_.change("truncate " + path_); !error.ok()) return error;
+    if (stale()) return base::io_error(EIO, "truncate " + path_);
+    KEELSON_RETURN_IF_ERROR(disk_.change("truncate " + path_));
     return disk_.resize(*node_, size, path_);
   }
-  IoError allocate(uint64_t size) override {
+  absl::Status allocate(uint64_t size) override {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, "allocate " + path_};
-    if (IoError error = disk_.change("allocate " + path_); !error.ok()) return error;
-    if (size <= node_->bytes.size()) return {};
+    if (stale()) return base::io_error(EIO, "allocate " + path_);
+    KEELSON_RETURN_IF_ERROR(disk_.change("allocate " + path_));
+    if (size <= node_->bytes.size()) return absl::OkStatus();
     return disk_.resize(*node_, size, path_);
   }
-  IoError size(uint64_t& out) override {
+  absl::StatusOr<uint64_t> size() override {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, "stat " + path_};
-    out = node_->bytes.size();
-    return {};
+    if (stale()) return base::io_error(EIO, "stat " + path_);
+    return node_->bytes.size();
   }
+  // A file has one name at most, and callers only look for a second one while it has the first.
+  absl::StatusOr<uint64_t> names() override { return 0; }
   OtherHandles other_handles() override {
     std::lock_guard lock(disk_.mutex_);
     if (stale() || disk_.hides_handles) return OtherHandles::kUnknown;
     return node_->handles == 1 ? OtherHandles::kNone : OtherHandles::kSome;
   }
-  IoError lock_ofd() override { return take(node_->ofd_locked, ofd_); }
-  IoError lock_flock() override { return take(node_->flocked, flock_); }
+  // Every lock is exclusive, and covers the whole file.
+  absl::Status lock(base::LockKind kind) override {
+    const bool ofd = kind == base::LockKind::kOfd || kind == base::LockKind::kFarByte;
+    return ofd ? take(node_->ofd_locked, ofd_) : take(node_->flocked, flock_);
+  }
 
  private:
   bool stale() const { return life_ != disk_.life_; }
-  IoError sync(const char* what) {
+  absl::Status sync(const char* what) {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, what + path_};
+    if (stale()) return base::io_error(EIO, what + path_);
     bool happens = false;
-    IoError error = disk_.sync_point(what + path_, happens);
+    absl::Status error = disk_.sync_point(what + path_, happens);
     if (!happens && !disk_.dead_) {
       node_->lost_sectors.merge(node_->safe_sectors);
       node_->safe_sectors.clear();
@@ -94,12 +99,12 @@ class SimFile : public base::File {
     }
     return error;
   }
-  IoError take(bool& locked, bool& mine) {
+  absl::Status take(bool& locked, bool& mine) {
     std::lock_guard lock(disk_.mutex_);
-    if (stale()) return {EIO, "lock " + path_};
-    if (locked && !mine) return {EWOULDBLOCK, "lock " + path_};
+    if (stale()) return base::io_error(EIO, "lock " + path_);
+    if (locked && !mine) return base::io_error(EWOULDBLOCK, "lock " + path_);
     locked = mine = true;
-    return {};
+    return absl::OkStatus();
   }
 
   SimDisk& disk_;
@@ -147,19 +152,19 @@ bool SimDisk::coin() {
   return (random_() & 1) != 0;
 }
 
-IoError SimDisk::change(const std::string& what) {
+absl::Status SimDisk::change(const std::string& what) {
   ++operations_;
   if (die_at_ != 0 && operations_ >= die_at_) dead_ = true;
-  return dead_ ? IoError{EIO, what} : IoError{};
+  return dead_ ? base::io_error(EIO, what) : absl::OkStatus();
 }
 
-IoError SimDisk::sync_point(const std::string& what, bool& happens) {
+absl::Status SimDisk::sync_point(const std::string& what, bool& happens) {
   const bool was_dead = dead_;
   if (on_sync) on_sync();
-  IoError error = change(what);
+  absl::Status error = change(what);
   if (++syncs_ == fail_sync_at_) {
     happens = false;
-    return {EIO, what};
+    return base::io_error(EIO, what);
   }
   // A sync at which the disk dies may have been done all the same.
   happens = error.ok() || (!was_dead && coin());
@@ -203,33 +208,33 @@ void SimDisk::remember(Node& file, uint64_t begin, uint64_t end) {
   }
 }
 
-IoError SimDisk::write(Node& file, uint64_t offset, std::string_view bytes,
-                       const std::string& path) {
+absl::Status SimDisk::write(Node& file, uint64_t offset, std::string_view bytes,
+                            const std::string& path) {
   if (copies_ && bytes.size() > room()) {
     const uint64_t fits = room() / kSector * kSector;
     if (fits > 0) (void)write(file, offset, bytes.substr(0, fits), path);
-    return {ENOSPC, "write " + path};
+    return base::io_error(ENOSPC, "write " + path);
   }
   if (offset + bytes.size() > file.bytes.size()) {
-    if (IoError error = resize(file, offset + bytes.size(), path); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(resize(file, offset + bytes.size(), path));
   }
   remember(file, offset, offset + bytes.size());
   file.bytes.replace(offset, bytes.size(), bytes);
-  return {};
+  return absl::OkStatus();
 }
 
-IoError SimDisk::resize(Node& file, uint64_t size, const std::string& path) {
+absl::Status SimDisk::resize(Node& file, uint64_t size, const std::string& path) {
   if (size > file.bytes.size() && size - file.bytes.size() > room()) {
     // As far as it goes, like the real ones.
     const uint64_t more = room();
     file.bytes.resize(file.bytes.size() + more);
     used_ += more;
-    return {ENOSPC, "grow " + path};
+    return base::io_error(ENOSPC, "grow " + path);
   }
   if (size < file.bytes.size()) remember(file, size, file.bytes.size());
   used_ = used_ + size - file.bytes.size();
   file.bytes.resize(size);
-  return {};
+  return absl::OkStatus();
 }
 
 void SimDisk::forget_cached(Node& file) {
@@ -318,82 +323,82 @@ void SimDisk::set_contents(const std::string& path, std::string bytes) {
   node->safe_sectors.clear();
 }
 
-IoError SimDisk::open(const std::string& path, base::OpenMode mode, uint32_t,
-                      std::unique_ptr<base::File>& out) {
-  out.reset();  // a file that it held takes the mutex when it closes
+absl::StatusOr<std::unique_ptr<base::File>> SimDisk::open(const std::string& path,
+                                                          base::OpenMode mode, uint32_t) {
   std::lock_guard lock(mutex_);
   NodeRef node = find(path);
-  if (node != nullptr && node->folder) return {EISDIR, "open " + path};
+  if (node != nullptr && node->folder) return base::io_error(EISDIR, "open " + path);
   const bool create = mode == base::OpenMode::kCreate || mode == base::OpenMode::kCreateNew;
-  if (node != nullptr && mode == base::OpenMode::kCreateNew) return {EEXIST, "open " + path};
-  if (node == nullptr && !create) return {ENOENT, "open " + path};
+  if (node != nullptr && mode == base::OpenMode::kCreateNew)
+    return base::io_error(EEXIST, "open " + path);
+  if (node == nullptr && !create) return base::io_error(ENOENT, "open " + path);
   if (node == nullptr) {
     std::string name;
     NodeRef folder = parent(path, name);
-    if (folder == nullptr) return {ENOENT, "open " + path};
-    if (IoError error = change("create " + path); !error.ok()) return error;
+    if (folder == nullptr) return base::io_error(ENOENT, "open " + path);
+    KEELSON_RETURN_IF_ERROR(change("create " + path));
     node = folder->names[name] = std::make_shared<Node>();
     changed(*folder);
   } else if (mode == base::OpenMode::kCreate) {
-    if (IoError error = change("truncate " + path); !error.ok()) return error;
-    if (IoError error = resize(*node, 0, path); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(change("truncate " + path));
+    KEELSON_RETURN_IF_ERROR(resize(*node, 0, path));
   }
-  out = std::make_unique<SimFile>(*this, std::move(node), path);
-  return {};
+  return std::make_unique<SimFile>(*this, std::move(node), path);
 }
 
-IoError SimDisk::make_dir(const std::string& path, uint32_t) {
+absl::Status SimDisk::make_dir(const std::string& path, uint32_t) {
   std::lock_guard lock(mutex_);
   if (NodeRef node = find(path); node != nullptr) {
-    return node->folder ? IoError{} : IoError{ENOTDIR, "mkdir " + path};
+    return node->folder ? absl::OkStatus() : base::io_error(ENOTDIR, "mkdir " + path);
   }
   std::string name;
   NodeRef folder = parent(path, name);
-  if (folder == nullptr) return {ENOENT, "mkdir " + path};
-  if (IoError error = change("mkdir " + path); !error.ok()) return error;
+  if (folder == nullptr) return base::io_error(ENOENT, "mkdir " + path);
+  KEELSON_RETURN_IF_ERROR(change("mkdir " + path));
   NodeRef node = std::make_shared<Node>();
   node->folder = true;
   folder->names[name] = std::move(node);
   changed(*folder);
-  return {};
+  return absl::OkStatus();
 }
 
-IoError SimDisk::list(const std::string& path, std::vector<std::string>& names) {
+absl::StatusOr<std::vector<std::string>> SimDisk::list(const std::string& path) {
   std::lock_guard lock(mutex_);
   NodeRef node = find(path);
-  if (node == nullptr || !node->folder) return {ENOENT, "list " + path};
-  names.clear();
+  if (node == nullptr || !node->folder) return base::io_error(ENOENT, "list " + path);
+  std::vector<std::string> names;
   for (const auto& [name, child] : node->names) names.push_back(name);
-  return {};
+  return names;
 }
 
-IoError SimDisk::rename(const std::string& from, const std::string& to) {
+absl::Status SimDisk::rename(const std::string& from, const std::string& to) {
   std::lock_guard lock(mutex_);
   std::string from_name, to_name;
   NodeRef folder = parent(from, from_name), target = parent(to, to_name);
   if (folder == nullptr || folder != target || folder->names.count(from_name) == 0) {
-    return {ENOENT, "rename " + from};
+    return base::io_error(ENOENT, "rename " + from);
   }
-  if (IoError error = change("rename " + from); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(change("rename " + from));
   NodeRef node = folder->names[from_name];
   folder->names.erase(from_name);
   folder->names[to_name] = std::move(node);
   changed(*folder);
-  return {};
+  return absl::OkStatus();
 }
 
-IoError SimDisk::remove(const std::string& path) {
+absl::Status SimDisk::remove(const std::string& path) {
   if (on_remove) on_remove(path);
   std::lock_guard lock(mutex_);
   std::string name;
   NodeRef folder = parent(path, name);
-  if (folder == nullptr || folder->names.count(name) == 0) return {ENOENT, "remove " + path};
-  if (!folder->names[name]->names.empty()) return {ENOTEMPTY, "remove " + path};
-  if (IoError error = change("remove " + path); !error.ok()) return error;
+  if (folder == nullptr || folder->names.count(name) == 0)
+    return base::io_error(ENOENT, "remove " + path);
+  if (!folder->names[name]->names.empty()) return base::io_error(ENOTEMPTY, "remove " + path);
+  KEELSON_RETURN_IF_ERROR(change("remove " + path));
   used_ -= folder->names[name]->bytes.size();
   folder->names.erase(name);
   changed(*folder);
-  return {};
+  return absl::OkStatus();
 }
 
 bool SimDisk::exists(const std::string& path) {
@@ -401,12 +406,12 @@ bool SimDisk::exists(const std::string& path) {
   return find(path) != nullptr;
 }
 
-IoError SimDisk::sync_dir(const std::string& path) {
+absl::Status SimDisk::sync_dir(const std::string& path) {
   std::lock_guard lock(mutex_);
   NodeRef node = find(path);
-  if (node == nullptr || !node->folder) return {ENOENT, "sync " + path};
+  if (node == nullptr || !node->folder) return base::io_error(ENOENT, "sync " + path);
   bool happens = false;
-  IoError error = sync_point("fsync " + path, happens);
+  absl::Status error = sync_point("fsync " + path, happens);
   if (happens) {
     node->safe_names = node->names;
     node->unsynced.clear();
@@ -414,10 +419,18 @@ IoError SimDisk::sync_dir(const std::string& path) {
   return error;
 }
 
-IoError SimDisk::free_bytes(const std::string&, uint64_t& out) {
+absl::StatusOr<uint64_t> SimDisk::free_bytes(const std::string&) {
   std::lock_guard lock(mutex_);
-  out = capacity_ - std::min(capacity_, used_);
-  return {};
+  return capacity_ - std::min(capacity_, used_);
+}
+
+absl::StatusOr<base::FileInfo> SimDisk::stat(const std::string& path) {
+  using Kind = base::FileInfo::Kind;
+  if (list(path).ok()) return base::FileInfo{.kind = Kind::kFolder};
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           open(path, base::OpenMode::kRead, 0));
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
+  return base::FileInfo{.kind = Kind::kFile, .size = size};
 }
 
 }  // namespace keelson::tests

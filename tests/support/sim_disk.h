@@ -56,15 +56,21 @@ class SimDisk : public base::FileSystem {
   std::string contents(const std::string& path) const;
   void set_contents(const std::string& path, std::string bytes);
 
-  base::IoError open(const std::string& path, base::OpenMode mode, uint32_t permissions,
-                     std::unique_ptr<base::File>& out) override;
-  base::IoError make_dir(const std::string& path, uint32_t permissions) override;
-  base::IoError list(const std::string& path, std::vector<std::string>& names) override;
-  base::IoError rename(const std::string& from, const std::string& to) override;
-  base::IoError remove(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<base::File>> open(const std::string& path, base::OpenMode mode,
+                                                   uint32_t permissions) override;
+  absl::Status make_dir(const std::string& path, uint32_t permissions) override;
+  absl::StatusOr<std::vector<std::string>> list(const std::string& path) override;
+  absl::Status rename(const std::string& from, const std::string& to) override;
+  absl::Status remove(const std::string& path) override;
   bool exists(const std::string& path) override;
-  base::IoError sync_dir(const std::string& path) override;
-  base::IoError free_bytes(const std::string& path, uint64_t& out) override;
+  absl::Status sync_dir(const std::string& path) override;
+  absl::StatusOr<uint64_t> free_bytes(const std::string& path) override;
+  // There is one device, with only files and folders, no links and no permissions.
+  absl::StatusOr<base::FileInfo> stat(const std::string& path) override;
+  absl::StatusOr<uint64_t> device(const std::string&) override { return 0; }
+  absl::StatusOr<std::string> resolve(const std::string& path) override { return path; }
+  absl::StatusOr<uint32_t> permissions(const std::string&) override { return 0600; }
+  absl::Status set_permissions(const std::string&, uint32_t) override { return absl::OkStatus(); }
 
  private:
   friend class SimFile;
@@ -87,8 +93,8 @@ class SimDisk : public base::FileSystem {
   };
 
   // All REQUIRE mutex_.
-  base::IoError change(const std::string& what);  // counts; EIO when dead
-  base::IoError sync_point(const std::string& what, bool& happens);
+  absl::Status change(const std::string& what);  // counts; EIO when dead
+  absl::Status sync_point(const std::string& what, bool& happens);
   NodeRef find(const std::string& path) const;
   NodeRef parent(const std::string& path, std::string& name) const;
   void changed(Node& folder);
@@ -100,8 +106,8 @@ class SimDisk : public base::FileSystem {
   bool coin();
   uint64_t used(const Node& node) const;
   uint64_t room() const { return capacity_ > used_ ? capacity_ - used_ : 0; }
-  base::IoError write(Node& file, uint64_t offset, std::string_view bytes, const std::string& path);
-  base::IoError resize(Node& file, uint64_t size, const std::string& path);
+  absl::Status write(Node& file, uint64_t offset, std::string_view bytes, const std::string& path);
+  absl::Status resize(Node& file, uint64_t size, const std::string& path);
 
   mutable std::mutex mutex_;
   std::mt19937_64 random_;

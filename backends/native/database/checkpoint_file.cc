@@ -15,24 +15,23 @@
 namespace keelson::native {
 
 using backends::Bucket;
-using base::IoError;
 
 namespace {
 
 constexpr size_t kRowsPerLook = 4096;
 
 // All ten buckets. `wanted` is asked now and then; false ends it with ECANCELED.
-IoError add_rows(const backends::CheckpointSource& source, bbolt::BulkWriter& writer,
-                 absl::FunctionRef<bool()> wanted, bool sizes_only = false) {
+absl::Status add_rows(const backends::CheckpointSource& source, bbolt::BulkWriter& writer,
+                      absl::FunctionRef<bool()> wanted, bool sizes_only = false) {
   size_t rows = 0;
   for (int i = 0; i < backends::kBucketCount; ++i) {
     auto bucket = static_cast<Bucket>(i);
-    if (IoError error = writer.begin_bucket(backends::bucket_name(bucket)); !error.ok())
-      return error;
-    IoError failure;
+    KEELSON_RETURN_IF_ERROR(writer.begin_bucket(backends::bucket_name(bucket)));
+    absl::Status failure;
     const backends::RowVisitor add = [&](std::string_view key, std::string_view value) {
       failure = writer.add(key, value);
-      if (++rows % kRowsPerLook == 0 && !wanted()) failure = {ECANCELED, "a checkpoint"};
+      if (++rows % kRowsPerLook == 0 && !wanted())
+        failure = base::io_error(ECANCELED, "a checkpoint");
       return failure.ok();
     };
     if (sizes_only && bucket == Bucket::kKey) {
@@ -42,9 +41,9 @@ IoError add_rows(const backends::CheckpointSource& source, bbolt::BulkWriter& wr
     }
     if (failure.ok()) failure = read_error(source);
     if (!failure.ok()) return failure;
-    if (IoError error = writer.end_bucket(); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(writer.end_bucket());
   }
-  return {};
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -53,17 +52,17 @@ uint64_t txid_of(const backends::CheckpointSource& source) {
   return source.index().value() + 3;
 }
 
-IoError read_error(const backends::CheckpointSource& source) {
+absl::Status read_error(const backends::CheckpointSource& source) {
   const absl::Status status = source.failure();
-  return status.ok() ? IoError{} : IoError{EIO, base::error_text(status)};
+  return status.ok() ? absl::OkStatus() : base::io_error(EIO, base::error_text(status));
 }
 
-IoError write_checkpoint(const backends::CheckpointSource& source, base::File& file,
-                         uint64_t& size) {
+absl::Status write_checkpoint(const backends::CheckpointSource& source, base::File& file,
+                              uint64_t& size) {
   bbolt::BulkWriter writer(
       [&file](uint64_t offset, std::string_view pages) { return file.write_at(offset, pages); });
   bbolt::Layout layout;
-  IoError error = add_rows(source, writer, [] { return true; });
+  absl::Status error = add_rows(source, writer, [] { return true; });
   if (error.ok()) error = writer.finish(layout);
   if (error.ok()) error = file.write_at(0, bbolt::head_pages(txid_of(source), layout));
   size = layout.size();
@@ -79,7 +78,7 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
              source, measure, [&] { return taker.wanted(); }, /*sizes_only=*/true)
              .ok())
       return source.failure();
-    KEELSON_RETURN_IF_ERROR(measure.finish(planned).status());
+    KEELSON_RETURN_IF_ERROR(measure.finish(planned));
   }
   taker.begin(planned.size());
   const std::string head = bbolt::head_pages(txid_of(source), planned);
@@ -88,12 +87,12 @@ absl::Status give_checkpoint(const backends::CheckpointSource& source,
   uint64_t given = head.size();
   bbolt::BulkWriter writer([&](uint64_t, std::string_view pages) {
     given += pages.size();
-    if (given > planned.size()) return IoError{EIO, "more rows than were measured"};
-    return taker.take(pages) ? IoError{} : IoError{ECANCELED, "a checkpoint"};
+    if (given > planned.size()) return base::io_error(EIO, "more rows than were measured");
+    return taker.take(pages) ? absl::OkStatus() : base::io_error(ECANCELED, "a checkpoint");
   });
-  IoError error = add_rows(source, writer, [] { return true; });
+  absl::Status error = add_rows(source, writer, [] { return true; });
   if (error.ok()) error = writer.finish(found);
-  if (error.code == ECANCELED) return absl::OkStatus();
+  if (base::errno_of(error) == ECANCELED) return absl::OkStatus();
   KEELSON_RETURN_IF_ERROR(source.failure());
   found.sum = planned.sum;
   if (error.ok() && found == planned) return absl::OkStatus();
@@ -111,12 +110,12 @@ absl::StatusOr<std::unique_ptr<CheckpointFile>> CheckpointFile::open(
   return checkpoint;
 }
 
-IoError CheckpointFile::keep_sum(uint32_t sum, uint64_t size) {
+absl::Status CheckpointFile::keep_sum(uint32_t sum, uint64_t size) {
   const bool like_ours =
       reader_->page_size() == bbolt::kPageSize && reader_->pages() * bbolt::kPageSize == size;
-  if (!like_ours) return {};
-  IoError error = bbolt::write_sum(*file_, sum);
-  return error.ok() ? file_->sync_data() : error;
+  if (!like_ours) return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(bbolt::write_sum(*file_, sum));
+  return file_->sync_data();
 }
 
 absl::Status CheckpointFile::check_buckets() const {

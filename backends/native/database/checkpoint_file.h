@@ -19,14 +19,14 @@
 namespace keelson::native {
 
 // Writes all ten buckets into the empty `file`; `size` is its size. Not durable until synced.
-base::IoError write_checkpoint(const backends::CheckpointSource& source, base::File& file,
-                               uint64_t& size);
+absl::Status write_checkpoint(const backends::CheckpointSource& source, base::File& file,
+                              uint64_t& size);
 
 // Any transaction number serves; the applied index makes it grow with the state. Releases that
 // did not enforce auth wrote index + 1 and index into the meta pages, and are recognized by that.
 uint64_t txid_of(const backends::CheckpointSource& source);
 // The source's failure(), if a walk of its keys has ended early.
-base::IoError read_error(const backends::CheckpointSource& source);
+absl::Status read_error(const backends::CheckpointSource& source);
 
 // Gives `taker` the bytes that write_checkpoint() would write, without a second copy of them on the
 // disk or in memory: the rows are walked twice, at first for their sizes only. OK if all bytes were
@@ -52,7 +52,7 @@ class CheckpointFile : public backends::CheckpointReader {
   // What check_pages() compares from the next opening on, for a file that came without it: `sum` is
   // that of all but the first kHeadBytes of its `size` bytes. Durable on return.
   static constexpr uint64_t kHeadBytes = 2 * bbolt::kPageSize;
-  base::IoError keep_sum(uint32_t sum, uint64_t size);
+  absl::Status keep_sum(uint32_t sum, uint64_t size);
   // 0: of an etcd that has applied nothing yet.
   Index index() const override { return index_; }
   Term term() const override { return term_; }

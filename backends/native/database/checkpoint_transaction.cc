@@ -5,12 +5,12 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/native/database/checkpoint_file.h"
 
 namespace keelson::native {
 
 using backends::Bucket;
-using base::IoError;
 
 namespace {
 const FileContents& contents_of(const DatabaseFile& file) {
@@ -40,19 +40,19 @@ CheckpointTransaction::CheckpointTransaction(DatabaseFile& file,
       written_(file.contents()->revision),
       finished_compaction_(file.contents()->finished_compaction) {}
 
-IoError CheckpointTransaction::begin() {
+absl::Status CheckpointTransaction::begin() {
   const auto placed = [this](std::string_view key, uint64_t offset, size_t size) {
     const std::optional<model::RowId> row = model::parse_row_id(key);
     if (row) file_.add_row({row->main, row->sub, static_cast<uint32_t>(size), offset});
   };
-  if (IoError error = file_.begin(out_, placed, transaction_); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(file_.begin(out_, placed, transaction_));
   const size_t end = file_.contents()->pages.large.leaves().size();
   transaction_->begin_splice(backends::bucket_name(Bucket::kKey), end, end);
-  return {};
+  return absl::OkStatus();
 }
 
-IoError CheckpointTransaction::add_keys(uint64_t max_bytes, bool& more) {
-  IoError error;
+absl::Status CheckpointTransaction::add_keys(uint64_t max_bytes, bool& more) {
+  absl::Status error;
   uint64_t bytes = 0;
   stored().key_rows_after(written_, [&](std::string_view key, std::string_view value) {
     const auto revision = static_cast<Revision>(base::load_be64(key.data()));
@@ -67,8 +67,8 @@ IoError CheckpointTransaction::add_keys(uint64_t max_bytes, bool& more) {
 }
 
 // The rows of compactions stay in the file, so only a new one may call them finished.
-IoError CheckpointTransaction::add_small_buckets() {
-  IoError error;
+absl::Status CheckpointTransaction::add_small_buckets() {
+  absl::Status error;
   for (int i = 0; error.ok() && i < backends::kBucketCount; ++i) {
     const auto bucket = static_cast<Bucket>(i);
     if (bucket == Bucket::kKey) continue;
@@ -88,7 +88,7 @@ IoError CheckpointTransaction::add_small_buckets() {
 }
 
 StepResult CheckpointTransaction::step(uint64_t max_bytes, uint32_t log_crc) {
-  IoError error = transaction_ ? IoError{} : begin();
+  absl::Status error = transaction_ ? absl::OkStatus() : begin();
   if (!error.ok()) return abort(StepResult::of(error));
   bool more = false;
   error = add_keys(max_bytes, more);

@@ -26,9 +26,9 @@ class CheckpointTransaction {
   StepResult step(uint64_t max_bytes, uint32_t log_crc);
 
  private:
-  base::IoError begin();
-  base::IoError add_keys(uint64_t max_bytes, bool& more);
-  base::IoError add_small_buckets();
+  absl::Status begin();
+  absl::Status add_keys(uint64_t max_bytes, bool& more);
+  absl::Status add_small_buckets();
   StepResult abort(StepResult result);
   void note_contents();
   const backends::CheckpointSource& stored() const {

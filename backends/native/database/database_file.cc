@@ -5,11 +5,10 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/storage/crypt/envelope/encrypted_rows.h"
 
 namespace keelson::native {
-
-using base::IoError;
 
 bool FileContents::is_readable_with(const crypt::Keyring& keyring) const {
   return std::ranges::all_of(seeds, [&](crypt::SeedId id) {
@@ -48,36 +47,37 @@ bool DatabaseFile::is_visible_in(base::File& other) const {
   KEELSON_CHECK(contents_.has_value(), "the file has a checkpoint");
   const bbolt::FileState& pages = contents_->pages;
   std::string found;
-  if (uint64_t bytes = 0; other.size(bytes).ok() && bytes < pages.layout.size()) return false;
+  const absl::StatusOr<uint64_t> bytes = other.size();
+  if (bytes.ok() && *bytes < pages.layout.size()) return false;
   return !other.read_at(pages.meta_page * bbolt::kPageSize, bbolt::kPageSize, found).ok() ||
          found == bbolt::meta_page(pages.txid, pages.layout, pages.meta_page);
 }
 
 uint64_t DatabaseFile::size() const {
-  uint64_t bytes = 0;
-  return rows_->file().size(bytes).ok() ? bytes : contents_->pages.layout.size();
+  const absl::StatusOr<uint64_t> bytes = rows_->file().size();
+  return bytes.ok() ? *bytes : contents_->pages.layout.size();
 }
 
-IoError DatabaseFile::mirror_meta_page(PacedFile& out) {
-  IoError error = bbolt::mirror_meta_page(out, contents_->pages);
+absl::Status DatabaseFile::mirror_meta_page(PacedFile& out) {
+  absl::Status error = bbolt::mirror_meta_page(out, contents_->pages);
   if (!error.ok()) contents_.reset();
   return error;
 }
 
-IoError DatabaseFile::sync_loaded_state(PacedFile& out) {
+absl::Status DatabaseFile::sync_loaded_state(PacedFile& out) {
   const bbolt::FileState& pages = contents_->pages;
-  return pages.txid != 0 && pages.older_txid == 0 ? mirror_meta_page(out) : IoError{};
+  return pages.txid != 0 && pages.older_txid == 0 ? mirror_meta_page(out) : absl::OkStatus();
 }
 
-IoError DatabaseFile::confirm(const backends::CheckpointSource& source, PacedFile& out) {
+absl::Status DatabaseFile::confirm(const backends::CheckpointSource& source, PacedFile& out) {
   KEELSON_CHECK(contents_.has_value(), "only a file that can be appended to is confirmed");
   contents_->revision = source.revision();
   return sync_loaded_state(out);
 }
 
 bool DatabaseFile::is_shared() const {
-  uint64_t names = 0;
-  return !rows_->file().names(names).ok() || names > 1 || !rows_->file().is_only_handle();
+  const absl::StatusOr<uint64_t> names = rows_->file().names();
+  return !names.ok() || *names > 1 || !rows_->file().is_only_handle();
 }
 
 bool DatabaseFile::may_free_pages() {
@@ -92,15 +92,13 @@ void DatabaseFile::release_pages() {
     contents_->pages.release(rows_->oldest_read());
 }
 
-IoError DatabaseFile::release_now(PacedFile& out, uint64_t min_truncated) {
+absl::Status DatabaseFile::release_now(PacedFile& out, uint64_t min_truncated) {
   bbolt::FileState& pages = contents_->pages;
-  if (pages.older_txid != pages.txid) {
-    if (IoError error = mirror_meta_page(out); !error.ok()) return error;
-  }
+  if (pages.older_txid != pages.txid) KEELSON_RETURN_IF_ERROR(mirror_meta_page(out));
   release_pages();
   const uint64_t end = pages.free.end() * bbolt::kPageSize;
-  if (size() < end + min_truncated) return {};
-  IoError error = mirror_meta_page(out);
+  if (size() < end + min_truncated) return absl::OkStatus();
+  absl::Status error = mirror_meta_page(out);
   // Only now: a copy that has read the earlier high-water mark must find the file that long.
   if (error.ok() && may_free_pages()) error = base::truncate_in_steps(out, end);
   return error;
@@ -114,31 +112,30 @@ void DatabaseFile::relocate_small_buckets() {
   contents_->outdated = true;
 }
 
-IoError DatabaseFile::erase_free_pages(PacedFile& out) {
+absl::Status DatabaseFile::erase_free_pages(PacedFile& out) {
   const std::string zeros(bbolt::kLeafLimit, '\0');
   for (const bbolt::Extent& extent : contents_->pages.free.extents()) {
     const uint64_t end = extent.end() * bbolt::kPageSize;
     for (uint64_t at = extent.page * bbolt::kPageSize; at < end; at += zeros.size()) {
-      IoError error = out.write_at(at, std::string_view(zeros).substr(0, end - at));
-      if (!error.ok()) return error;
+      KEELSON_RETURN_IF_ERROR(out.write_at(at, std::string_view(zeros).substr(0, end - at)));
     }
   }
   return out.sync_data();
 }
 
-IoError DatabaseFile::begin(PacedFile& out, bbolt::Transaction::Placed placed,
-                            std::optional<bbolt::Transaction>& transaction) {
+absl::Status DatabaseFile::begin(PacedFile& out, bbolt::Transaction::Placed placed,
+                                 std::optional<bbolt::Transaction>& transaction) {
   KEELSON_CHECK(contents_.has_value(), "the file can be changed");
-  if (IoError error = sync_loaded_state(out); !error.ok()) return error;
+  KEELSON_RETURN_IF_ERROR(sync_loaded_state(out));
   release_pages();
   size_before_ = size();
   transaction.emplace(out, contents_->pages, std::move(placed));
-  return {};
+  return absl::OkStatus();
 }
 
-IoError DatabaseFile::commit(bbolt::Transaction& transaction, PacedFile& out, uint64_t min_txid,
-                             IoError filled) {
-  IoError error = filled.ok() ? transaction.prepare() : std::move(filled);
+absl::Status DatabaseFile::commit(bbolt::Transaction& transaction, PacedFile& out,
+                                  uint64_t min_txid, absl::Status filled) {
+  absl::Status error = filled.ok() ? transaction.prepare() : std::move(filled);
   if (!error.ok()) {
     roll_back(out);
     return error;

@@ -51,19 +51,19 @@ class DatabaseFile {
   // CheckpointTransaction can save it.
   bool can_append(const backends::CheckpointSource& source, const crypt::Keys& keys);
   // Notes that the file has the state of `source` already, and makes sure that it is durable.
-  base::IoError confirm(const backends::CheckpointSource& source, PacedFile& out);
+  absl::Status confirm(const backends::CheckpointSource& source, PacedFile& out);
   // Whether `other` shows this file's last checkpoint. True if it cannot be read, since a new file
   // needs room that the disk may lack. REQUIRES: contents().
   bool is_visible_in(base::File& other) const;
 
   // The rest REQUIRES contents(). `out` is the file itself, paced.
 
-  base::IoError begin(PacedFile& out, bbolt::Transaction::Placed placed,
-                      std::optional<bbolt::Transaction>& transaction);
+  absl::Status begin(PacedFile& out, bbolt::Transaction::Placed placed,
+                     std::optional<bbolt::Transaction>& transaction);
   // Rolls back instead if `filled` is an error. After an error the file has its earlier state,
   // unless a sync has failed.
-  base::IoError commit(bbolt::Transaction& transaction, PacedFile& out, uint64_t min_txid,
-                       base::IoError filled);
+  absl::Status commit(bbolt::Transaction& transaction, PacedFile& out, uint64_t min_txid,
+                      absl::Status filled);
   void roll_back(PacedFile& out);
 
   // Whether another process may be copying the file, or keeps a hard link to it.
@@ -75,20 +75,20 @@ class DatabaseFile {
   bool take_disregarded_reader() { return std::exchange(disregarded_reader_, false); }
   // Frees the replaced pages now instead of two transactions later. Returns the free end of the
   // file to the file system if that is at least `min_truncated` bytes.
-  base::IoError release_now(PacedFile& out, uint64_t min_truncated);
+  absl::Status release_now(PacedFile& out, uint64_t min_truncated);
   // Makes the next checkpoint write all small buckets again, to the lowest free pages.
   void relocate_small_buckets();
   void set_finished_compaction(std::string row) { contents_->finished_compaction = std::move(row); }
   void set_loadable_through(std::optional<Revision> last) { contents_->loadable_through = last; }
   // Overwrites the free pages, which may hold deleted values.
-  base::IoError erase_free_pages(PacedFile& out);
+  absl::Status erase_free_pages(PacedFile& out);
   uint64_t size() const;  // in bytes
 
  private:
   friend class CheckpointTransaction;
 
-  base::IoError mirror_meta_page(PacedFile& out);
-  base::IoError sync_loaded_state(PacedFile& out);
+  absl::Status mirror_meta_page(PacedFile& out);
+  absl::Status sync_loaded_state(PacedFile& out);
   void release_pages();
 
   const std::shared_ptr<values::RowFile> rows_;

@@ -16,8 +16,6 @@
 
 namespace keelson::native {
 
-using base::IoError;
-
 namespace {
 bool is_compacting(const backends::CheckpointSource& source) {
   return backends::find_row(source, backends::Bucket::kMeta, kScheduledCompactionRow) !=
@@ -55,28 +53,27 @@ bool DatabaseWriter::is_current(const Database& database) {
 std::optional<RoomToLeave> DatabaseWriter::room_to_leave() const {
   base::FileSystem& files = parts_.system.files;
   const std::string folder = parts_.directory.snapshots();
-  uint64_t here = 0, log = 0;
-  const bool told =
-      files.device(folder, here).ok() && files.device(parts_.directory.log(), log).ok();
-  if (told && here != log) return std::nullopt;
+  const absl::StatusOr<uint64_t> here = files.device(folder);
+  const absl::StatusOr<uint64_t> log = files.device(parts_.directory.log());
+  const bool told = here.ok() && log.ok();
+  if (told && *here != *log) return std::nullopt;
   return RoomToLeave{files, folder, kRoomToLeave};
 }
 
 // A small copy is simply tried.
-IoError DatabaseWriter::check_room_for_copy(const backends::CheckpointSource& source) const {
+absl::Status DatabaseWriter::check_room_for_copy(const backends::CheckpointSource& source) const {
   const auto bytes = static_cast<uint64_t>(source.key_totals().bytes);
-  if (bytes <= kSyncEvery) return {};
+  if (bytes <= kSyncEvery) return absl::OkStatus();
   const uint64_t needed = bytes + kRoomToLeave + (room_to_leave() ? kRoomToLeave : 0);
   return RoomToLeave{parts_.system.files, parts_.directory.snapshots(), needed}.check();
 }
 
 // False if somebody has removed the file, moved it away or put another in its place.
 bool DatabaseWriter::has_name(const DatabaseFile& file) const {
-  std::unique_ptr<base::File> named;
-  const IoError error =
-      parts_.system.files.open(parts_.directory.database(), base::OpenMode::kRead, 0, named);
+  const absl::StatusOr<std::unique_ptr<base::File>> named =
+      parts_.system.files.open(parts_.directory.database(), base::OpenMode::kRead, 0);
   // A lack of descriptors says nothing about the name.
-  return error.ok() ? file.is_visible_in(*named) : error.code != ENOENT;
+  return named.ok() ? file.is_visible_in(**named) : base::errno_of(named.status()) != ENOENT;
 }
 
 // By another program. The next transaction would hide that behind a valid meta page.
@@ -96,8 +93,8 @@ bool DatabaseWriter::is_overwritten(Database& database) {
 // A backup by hard links keeps its content, unless that would stop the checkpoints.
 bool DatabaseWriter::should_spare_link(const DatabaseFile& file,
                                        const backends::CheckpointSource& source) {
-  uint64_t names = 0;
-  if (file.rows()->file().names(names).ok() && names <= 1) return false;
+  const absl::StatusOr<uint64_t> names = file.rows()->file().names();
+  if (names.ok() && *names <= 1) return false;
   if (!check_room_for_copy(source).ok()) {
     warn_of_torn_copies();
     return false;
@@ -119,8 +116,8 @@ void DatabaseWriter::warn_of_torn_copies() {
               {"path", parts_.directory.database()});
 }
 
-IoError DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
-                                       wal::SnapshotRecord& record) const {
+absl::Status DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
+                                            wal::SnapshotRecord& record) const {
   record = {source.index(), source.term(), true, conf_state(roster_of(source))};
   return maybe_write_snap_file(parts_.system.files, parts_.directory.snapshots(), source);
 }
@@ -219,14 +216,12 @@ StepResult DatabaseWriter::begin_rewrite() {
   State pinned = with_database(parts_.listener.checkpoint());
   if (pinned.source == nullptr) return {Outcome::kPostponed};
   replaced_.close_now(/*even_if_open=*/false);  // the new file may need the space
-  std::unique_ptr<base::File> created;
-  IoError error = check_room_for_copy(*pinned.source);
-  if (error.ok()) {
-    error = parts_.system.files.open(parts_.directory.temp_database(), base::OpenMode::kCreate,
-                                     0600, created);
-  }
-  if (!error.ok()) return StepResult::of(error);
-  rewrite_ = {pinned.database, std::move(created), parts_.system.clock.now(), nullptr};
+  const absl::Status room = check_room_for_copy(*pinned.source);
+  if (!room.ok()) return StepResult::of(room);
+  absl::StatusOr<std::unique_ptr<base::File>> created =
+      parts_.system.files.open(parts_.directory.temp_database(), base::OpenMode::kCreate, 0600);
+  if (!created.ok()) return StepResult::of(created.status());
+  rewrite_ = {pinned.database, *std::move(created), parts_.system.clock.now(), nullptr};
   auto file = std::make_unique<DatabaseFile>(rewrite_->handle, parts_.directory.database(),
                                              parts_.options.min_evicted_value_bytes);
   rewrite_->copy = std::make_unique<DatabaseCopy>(std::move(file), std::move(pinned.source),
@@ -254,7 +249,7 @@ StepResult DatabaseWriter::install_copy(const wal::SnapshotRecord& record) {
   const std::shared_ptr<Database>& database = rewrite_->database;
   const base::Lock lock(naming_);
   if (database_ != database || suspended_) return {Outcome::kPostponed};
-  const IoError error =
+  const absl::Status error =
       parts_.directory.install_database(parts_.directory.temp_database(), rewrite_->handle);
   if (!error.ok()) {
     // The old file may have lost its name, so nothing more is appended to it.
@@ -275,7 +270,7 @@ StepResult DatabaseWriter::rewrite(wal::SnapshotRecord& record, bool optional) {
   if (!rewrite_) {
     result = begin_rewrite();
   } else if (optional && parts_.disk.state().low) {
-    result = StepResult::of({ENOSPC, "a copy of " + parts_.directory.database()});
+    result = StepResult::of(base::io_error(ENOSPC, "a copy of " + parts_.directory.database()));
   }
   if (result.done()) result = continue_rewrite(record);
   if (result.outcome == Outcome::kMore) return result;
@@ -409,18 +404,15 @@ absl::StatusOr<std::unique_ptr<CheckpointFile>> DatabaseWriter::adopt(
     Index index, std::shared_ptr<Database> next) {
   base::FileSystem& files = parts_.system.files;
   const std::string path = parts_.directory.received(index);
-  std::unique_ptr<base::File> file;
-  uint64_t size = 0;
-  IoError error = base::open_to_lock(files, path, file);
-  if (error.ok()) error = file->size(size);
-  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file, base::open_to_lock(files, path));
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
   KEELSON_ASSIGN_OR_RETURN(auto checkpoint, CheckpointFile::open(std::move(file)));
   const base::Lock lock(naming_);
   KEELSON_CHECK(index >= saved_index(), "the database file never goes back");
   adopted_ = index;
   database_ = std::move(next);
   database_->values->set_delays_removal(parts_.options.keep_database_current);
-  KEELSON_RETURN_IF_ERROR(parts_.directory.install_database(path, checkpoint->file()).status());
+  KEELSON_RETURN_IF_ERROR(parts_.directory.install_database(path, checkpoint->file()));
   suspended_ = false;
   ++generation_;
   saved_index_ = index.value();

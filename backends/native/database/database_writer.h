@@ -101,14 +101,14 @@ class DatabaseWriter {
   StepResult check_failure(const PacedFile& paced, StepResult result);
   bool is_current(const Database& database);
   std::optional<RoomToLeave> room_to_leave() const;
-  base::IoError check_room_for_copy(const backends::CheckpointSource& source) const;
+  absl::Status check_room_for_copy(const backends::CheckpointSource& source) const;
   bool has_name(const DatabaseFile& file) const;
   bool is_overwritten(Database& database);
   bool should_spare_link(const DatabaseFile& file, const backends::CheckpointSource& source);
   bool is_wasteful(const DatabaseFile& file, const backends::CheckpointSource& source) const;
   void warn_of_torn_copies();
-  base::IoError prepare_record(const backends::CheckpointSource& source,
-                               wal::SnapshotRecord& record) const;
+  absl::Status prepare_record(const backends::CheckpointSource& source,
+                              wal::SnapshotRecord& record) const;
   StepResult write_transaction(DatabaseFile& file, const backends::CheckpointSource& source,
                                std::shared_ptr<const crypt::Keys> keys, PacedFile& out);
   StepResult begin_rewrite();

@@ -11,8 +11,7 @@ constexpr uint64_t kSpansPerSegment = 128;
 
 int64_t free_bytes(base::FileSystem& files, const std::string& path) {
   constexpr uint64_t kUnlimited = base::FileSystem::kUnlimitedBytes;
-  uint64_t bytes = 0;
-  if (!files.free_bytes(path, bytes).ok()) return kUnlimited;
+  const uint64_t bytes = files.free_bytes(path).value_or(kUnlimited);
   return static_cast<int64_t>(std::min(bytes, kUnlimited));
 }
 }  // namespace

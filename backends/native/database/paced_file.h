@@ -30,11 +30,11 @@ struct RoomToLeave {
   std::string folder;
   uint64_t bytes;
 
-  base::IoError check() const {
-    uint64_t free = 0;
-    if (!files.free_bytes(folder, free).ok() || free >= bytes) return {};
-    return {ENOSPC, folder + " needs " + std::to_string(bytes >> 20) +
-                        " MiB free for the database file and the write-ahead log"};
+  absl::Status check() const {
+    const absl::StatusOr<uint64_t> free = files.free_bytes(folder);
+    if (!free.ok() || *free >= bytes) return absl::OkStatus();
+    return base::io_error(ENOSPC, folder + " needs " + std::to_string(bytes >> 20) +
+                                      " MiB free for the database file and the write-ahead log");
   }
 };
 
@@ -56,14 +56,14 @@ class PacedFile final : public base::File {
   base::Duration longest_sync() const { return longest_sync_; }
   bool sync_failed() const { return sync_failed_; }
 
-  base::IoError read_at(uint64_t offset, size_t size, std::string& out) override {
+  absl::Status read_at(uint64_t offset, size_t size, std::string& out) override {
     return file_.read_at(offset, size, out);
   }
-  base::IoError write_at(uint64_t offset, std::string_view bytes) override {
+  absl::Status write_at(uint64_t offset, std::string_view bytes) override {
     for (uint64_t at = 0; at < bytes.size();) {
       const uint64_t piece = piece_bytes();
       const std::string_view part = bytes.substr(at, piece < sync_every_ ? piece : bytes.npos);
-      base::IoError error = file_.write_at(offset + at, part);
+      absl::Status error = file_.write_at(offset + at, part);
       at += part.size();
       if (error.ok() && (dirty_ += part.size()) >= piece) {
         error = sync_data();
@@ -71,22 +71,21 @@ class PacedFile final : public base::File {
       }
       if (!error.ok()) return error;
     }
-    if ((unchecked_ += bytes.size()) < sync_every_) return {};
+    if ((unchecked_ += bytes.size()) < sync_every_) return absl::OkStatus();
     unchecked_ = 0;
     // Overwriting free pages takes no room.
-    uint64_t size = 0;
-    const bool grows = !file_.size(size).ok() || size <= offset + bytes.size();
-    return room_ && grows ? room_->check() : base::IoError{};
+    const absl::StatusOr<uint64_t> size = file_.size();
+    const bool grows = !size.ok() || *size <= offset + bytes.size();
+    return room_ && grows ? room_->check() : absl::OkStatus();
   }
-  base::IoError sync_data() override { return sync(&base::File::sync_data); }
-  base::IoError sync_all() override { return sync(&base::File::sync_all); }
+  absl::Status sync_data() override { return sync(&base::File::sync_data); }
+  absl::Status sync_all() override { return sync(&base::File::sync_all); }
   void forget_cached() override { file_.forget_cached(); }
-  base::IoError truncate(uint64_t size) override { return file_.truncate(size); }
-  base::IoError allocate(uint64_t size) override { return file_.allocate(size); }
-  base::IoError size(uint64_t& out) override { return file_.size(out); }
-  base::IoError names(uint64_t& out) override { return file_.names(out); }
-  base::IoError lock_ofd() override { return file_.lock_ofd(); }
-  base::IoError lock_flock() override { return file_.lock_flock(); }
+  absl::Status truncate(uint64_t size) override { return file_.truncate(size); }
+  absl::Status allocate(uint64_t size) override { return file_.allocate(size); }
+  absl::StatusOr<uint64_t> size() override { return file_.size(); }
+  absl::StatusOr<uint64_t> names() override { return file_.names(); }
+  absl::Status lock(base::LockKind kind) override { return file_.lock(kind); }
 
  private:
   uint64_t piece_bytes() const {
@@ -94,10 +93,10 @@ class PacedFile final : public base::File {
     const int64_t doublings = (clock_->now() - started_) / std::chrono::milliseconds(300);
     return std::min(uint64_t{128 << 10} << std::min<int64_t>(doublings, 16), sync_every_);
   }
-  base::IoError sync(base::IoError (base::File::*method)()) {
+  absl::Status sync(absl::Status (base::File::*method)()) {
     dirty_ = 0;
     const base::MonotonicTime started = clock_ == nullptr ? base::MonotonicTime() : clock_->now();
-    base::IoError error = (file_.*method)();
+    absl::Status error = (file_.*method)();
     if (clock_ != nullptr) longest_sync_ = std::max(longest_sync_, clock_->now() - started);
     sync_failed_ = sync_failed_ || !error.ok();
     return error;

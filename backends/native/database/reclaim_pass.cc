@@ -12,7 +12,6 @@
 namespace keelson::native {
 
 using backends::Bucket;
-using base::IoError;
 
 namespace {
 // A step writes the branches above its whole window again, and holds the IDs of its rows.
@@ -88,21 +87,21 @@ std::vector<bool> ReclaimPass::choose(Window& window, uint64_t evacuate_from,
 }
 
 // The stored bytes are copied as they are, encrypted or not.
-IoError ReclaimPass::copy(const Window& window, size_t leaf, base::File& file,
-                          bbolt::Transaction& transaction, Moves& moves) const {
+absl::Status ReclaimPass::copy(const Window& window, size_t leaf, base::File& file,
+                               bbolt::Transaction& transaction, Moves& moves) const {
   moves.replaced.push_back(window.rows(leaf));
-  if (is_dead(window, leaf)) return {};
+  if (is_dead(window, leaf)) return absl::OkStatus();
   std::string image;
   std::vector<bbolt::Element> rows;
   moves.damage = bbolt::read_page(file, window.leaves[leaf], image);
   if (moves.damage.ok()) moves.damage = bbolt::parse_page(image, bbolt::kLeafFlag, rows);
-  if (!moves.damage.ok()) return {EIO, "reading a leaf"};
+  if (!moves.damage.ok()) return base::io_error(EIO, "reading a leaf");
   for (const bbolt::Element& row : rows) {
     const model::RowId id = row_id(row.key);
     if (id.main <= compacted_ && !std::ranges::binary_search(window.live, id)) continue;
-    if (IoError error = transaction.add(row.key, row.value); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(transaction.add(row.key, row.value));
   }
-  return {};
+  return absl::OkStatus();
 }
 
 StepResult ReclaimPass::replace(const Window& window, const std::vector<bool>& chosen,
@@ -113,7 +112,7 @@ StepResult ReclaimPass::replace(const Window& window, const std::vector<bool>& c
     moves.places.push_back({id.main, id.sub, static_cast<uint32_t>(size), offset});
   };
   std::optional<bbolt::Transaction> transaction;
-  IoError error = file.begin(out, placed, transaction);
+  absl::Status error = file.begin(out, placed, transaction);
   if (!error.ok()) return StepResult::of(error);
   transaction->begin_splice(bucket_name(Bucket::kKey), window.begin, window.end);
   for (size_t i = window.begin; i < window.end && error.ok(); ++i) {

@@ -55,8 +55,8 @@ class ReclaimPass {
   std::vector<bool> choose(Window& window, uint64_t evacuate_from, uint64_t max_bytes) const;
   StepResult replace(const Window& window, const std::vector<bool>& chosen, uint64_t evacuate_from,
                      DatabaseFile& file, PacedFile& out) const;
-  base::IoError copy(const Window& window, size_t leaf, base::File& file,
-                     bbolt::Transaction& transaction, Moves& moves) const;
+  absl::Status copy(const Window& window, size_t leaf, base::File& file,
+                    bbolt::Transaction& transaction, Moves& moves) const;
 
   const std::string finished_row_;
   const Revision compacted_;  // -1: no row is removed

@@ -33,7 +33,7 @@ void Reclaimer::plan(const DatabaseFile& file, const backends::CheckpointSource&
 
 StepResult Reclaimer::finish(Task task, DatabaseFile& file, PacedFile& out) {
   if (file.contents()->outdated) return {Outcome::kNeedsCheckpoint};  // moves the small buckets
-  const base::IoError error =
+  const absl::Status error =
       task == Task::kTruncate ? file.release_now(out, 1) : file.erase_free_pages(out);
   if (!error.ok()) return StepResult::of(error);
   todo_.pop_front();
@@ -71,7 +71,7 @@ StepResult Reclaimer::step(DatabaseFile& file, const backends::CheckpointSource&
     if (!result.done()) return result;
     if (pass_->done()) pass_.reset();
   }
-  const base::IoError error = file.release_now(out, min_truncated);
+  const absl::Status error = file.release_now(out, min_truncated);
   return error.ok() && busy() ? StepResult{Outcome::kMore} : StepResult::of(error);
 }
 

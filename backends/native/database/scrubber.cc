@@ -21,8 +21,7 @@ constexpr base::Duration kScrubRetryDelay = std::chrono::seconds(10);
 absl::Status verify_once(base::File& file, const bbolt::Child& page) {
   std::string image;
   KEELSON_RETURN_IF_ERROR(
-      file.read_uncached(page.page * bbolt::kPageSize, page.pages * bbolt::kPageSize, image)
-          .status());
+      file.read_uncached(page.page * bbolt::kPageSize, page.pages * bbolt::kPageSize, image));
   return bbolt::check_page(page, image);
 }
 

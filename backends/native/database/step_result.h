@@ -25,9 +25,9 @@ struct [[nodiscard]] StepResult {
   absl::Status error = {};  // set with kBlocked, kNoRoom and kFailed
 
   // No errno but ENOSPC has a meaning of its own.
-  static StepResult of(const base::IoError& error) {
+  static StepResult of(const absl::Status& error) {
     if (error.ok()) return {};
-    return {error.code == ENOSPC ? Outcome::kNoRoom : Outcome::kFailed, error.status()};
+    return {base::errno_of(error) == ENOSPC ? Outcome::kNoRoom : Outcome::kFailed, error};
   }
   bool done() const { return outcome == Outcome::kDone; }
   bool failed() const { return outcome == Outcome::kNoRoom || outcome == Outcome::kFailed; }

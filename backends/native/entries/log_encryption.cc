@@ -31,8 +31,8 @@ absl::Status decrypt_entry(const crypt::Keys& keys, const wal::EntryPlace& place
 absl::StatusOr<std::unique_ptr<CheckpointFile>> open_database(base::FileSystem& files,
                                                               const std::string& path) {
   if (!files.exists(path)) return nullptr;
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kRead, 0, file).status());
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kRead, 0));
   auto checkpoint = CheckpointFile::open(std::move(file));
   if (!checkpoint.ok()) return base::with_context(path, checkpoint.status());
   return checkpoint;
@@ -99,15 +99,14 @@ absl::Status DirectoryKeyring::count_entries(const crypt::Keys& keys, Index afte
   return wal::read_entries(files_, directory_.log(), log, {0, log.entries.size()}, visit);
 }
 
-base::IoError DirectoryKeyring::remove_broken_segments() {
-  std::vector<std::string> names;
-  base::IoError error = files_.list(directory_.log(), names);
+absl::Status DirectoryKeyring::remove_broken_segments() {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, files_.list(directory_.log()));
   for (const std::string& name : names) {
-    if (!error.ok() || !name.ends_with(".wal.broken")) continue;
-    error = files_.remove(directory_.log() + "/" + name);
-    if (error.ok()) error = files_.sync_dir(directory_.log());
+    if (!name.ends_with(".wal.broken")) continue;
+    KEELSON_RETURN_IF_ERROR(files_.remove(directory_.log() + "/" + name));
+    KEELSON_RETURN_IF_ERROR(files_.sync_dir(directory_.log()));
   }
-  return error;
+  return absl::OkStatus();
 }
 
 absl::Status LogEncryption::start(bool read_only) {
@@ -211,7 +210,7 @@ absl::StatusOr<LogEncryption::Step> LogEncryption::next_step(Index applied, Inde
   if (applied < segment_start) return Step::kCommitEntry;
   if (!checkpoint_saved_) return Step::kCheckpoint;
   if (oldest < segment_start) return Step::kRemoveSegments;
-  if (target_->encrypts()) KEELSON_RETURN_IF_ERROR(keyring_.remove_broken_segments().status());
+  if (target_->encrypts()) KEELSON_RETURN_IF_ERROR(keyring_.remove_broken_segments());
   key_manager_->finish_reencryption(*target_);
   // The checkpoint never had the seeds that were retired just now.
   const std::shared_ptr<const crypt::Keys> after = key_manager_->keys();

@@ -34,7 +34,7 @@ class DirectoryKeyring final : public crypt::KeyringFile {
   absl::Status scan(std::shared_ptr<const crypt::Keys> keys, crypt::ScanDepth depth,
                     crypt::ScanResult& out) override;
   // Removes the copies of torn segments, which re-encryption does not reach.
-  base::IoError remove_broken_segments();
+  absl::Status remove_broken_segments();
 
   void set_database_damaged(bool damaged) { database_damaged_ = damaged; }
 

@@ -55,8 +55,8 @@ std::string Reencryption::take(LogEncryption::Step step, bool begins) {
     case LogEncryption::Step::kRemoveSegments: {
       // After a failure, nothing else tries again until the next checkpoint.
       bool more = false;
-      const base::IoError error = parts_.files.remove_released(more);
-      if (!error.ok()) return "old WAL segments cannot be removed: " + error.text();
+      const absl::Status error = parts_.files.remove_released(more);
+      if (!error.ok()) return "old WAL segments cannot be removed: " + base::error_text(error);
       return "old WAL segments are being removed, which first needs disk space for a WAL record";
     }
   }

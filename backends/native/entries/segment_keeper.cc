@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "api/base/status.h"
+
 namespace keelson::native {
 
 namespace {
@@ -22,18 +24,20 @@ bool SegmentKeeper::step(uint64_t wal_bytes) {
     const uint64_t grown = wal_bytes - std::exchange(tended_bytes_, wal_bytes);
     const bool small_batches = grown <= batches_.exchange(0) * kMaxZeroFilledBatch;
     files_.uncache_finished();
-    const base::IoError error = wal_bytes < spare_retry_at_
-                                    ? base::IoError{}
-                                    : files_.prepare_spare(grown * kZerosPerByte, small_batches);
+    const absl::Status error = wal_bytes < spare_retry_at_
+                                   ? absl::OkStatus()
+                                   : files_.prepare_spare(grown * kZerosPerByte, small_batches);
     if (!error.ok()) {
       spare_retry_at_ = wal_bytes + kSpareRetryBytes;
-      KEELSON_LOG(logger_, kWarn, "failed to preallocate a WAL segment", {"error", error.text()});
+      KEELSON_LOG(logger_, kWarn, "failed to preallocate a WAL segment",
+                  {"error", base::error_text(error)});
     }
   }
   bool more = false;
   if (!released_.exchange(false)) return false;
-  if (const base::IoError error = files_.remove_released(more); !error.ok())
-    KEELSON_LOG(logger_, kWarn, "failed to remove a WAL segment", {"error", error.text()});
+  if (const absl::Status error = files_.remove_released(more); !error.ok())
+    KEELSON_LOG(logger_, kWarn, "failed to remove a WAL segment",
+                {"error", base::error_text(error)});
   if (more) released_ = true;
   return more;
 }

@@ -13,7 +13,6 @@
 namespace keelson::native {
 
 namespace {
-using base::IoError;
 
 // Upper bounds of what frames add: per entry, and for a state or a snapshot record.
 constexpr uint64_t kEntryOverhead = 96 + crypt::kEnvelopeBytes;
@@ -41,19 +40,20 @@ int64_t WalStorage::room() const {
 bool WalStorage::make_room(uint64_t bytes) {
   if (failed()) return false;
   const uint64_t wanted = bytes + 2 * kRecordOverhead;
-  IoError error = files_->reserve(wanted);
-  if (error.code == ENOSPC) {
+  absl::Status error = files_->reserve(wanted);
+  if (base::errno_of(error) == ENOSPC) {
     bool used = false;
     if (!require(files_->use_spare(wanted, used))) return false;
     if (used) error = files_->reserve(wanted);
   }
   if (error.ok()) return true;
   // Unlike a full disk, these errors do not go away.
-  if (error.code == EIO || error.code == EROFS) return require(error);
+  if (base::errno_of(error) == EIO || base::errno_of(error) == EROFS) return require(error);
   if (const base::MonotonicTime now = parts_.system.clock.now(); now >= next_space_error_) {
     next_space_error_ = now + kSpaceErrorInterval;
     KEELSON_LOG(parts_.system.logger, kError,
-                "failed to reserve disk space for the write-ahead log", {"error", error.text()});
+                "failed to reserve disk space for the write-ahead log",
+                {"error", base::error_text(error)});
   }
   return false;
 }
@@ -95,7 +95,7 @@ bool WalStorage::append(std::span<const core::Entry> entries) {
 bool WalStorage::sync() {
   if (failed()) return false;
   const base::MonotonicTime started = parts_.system.clock.now();
-  const IoError error = files_->sync();
+  const absl::Status error = files_->sync();
   if (KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kFailedSyncIgnored))
     return true;
   if (!require(error)) return false;
@@ -163,9 +163,9 @@ uint64_t WalStorage::take_written() {
 
 // A failed write or sync is final: the kernel may have dropped the pages and marked them clean, so
 // a retry would report success for data that is gone.
-bool WalStorage::require(const IoError& error) {
+bool WalStorage::require(const absl::Status& error) {
   if (error.ok()) return true;
-  failure_ = base::with_context("write-ahead log", error.status());
+  failure_ = base::with_context("write-ahead log", error);
   const std::string text = base::error_text(failure_);
   KEELSON_LOG(parts_.system.logger, kFatal, "failed to save Raft hard state and entries",
               {"error", text});

@@ -70,7 +70,7 @@ class WalStorage {
  private:
   bool append(std::span<const core::Entry> entries);
   Index needed_from() const;
-  bool require(const base::IoError& error);
+  bool require(const absl::Status& error);
 
   const WalStorageParts parts_;
   const std::unique_ptr<wal::Wal> files_;

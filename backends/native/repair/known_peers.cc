@@ -8,18 +8,17 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "api/base/status.h"
 
 namespace keelson::native {
 
 namespace {
 std::optional<std::vector<PeerUrls>> read_peers(base::FileSystem& files, const std::string& path) {
   constexpr size_t kMaxBytes = size_t{64} << 10;
-  std::unique_ptr<base::File> file;
+  const absl::StatusOr<std::unique_ptr<base::File>> file =
+      files.open(path, base::OpenMode::kRead, 0);
   std::string text;
-  if (!files.open(path, base::OpenMode::kRead, 0, file).ok() ||
-      !file->read_at(0, kMaxBytes, text).ok()) {
-    return std::nullopt;
-  }
+  if (!file.ok() || !(*file)->read_at(0, kMaxBytes, text).ok()) return std::nullopt;
   std::vector<PeerUrls> peers;
   for (const auto line : absl::StrSplit(text, '\n', absl::SkipEmpty()))
     peers.push_back(absl::StrSplit(line, ' '));
@@ -45,13 +44,12 @@ absl::Status save_peers(base::FileSystem& files, const Directory& directory,
   std::string text;
   for (const PeerUrls& urls : peers) text += absl::StrJoin(urls, " ") + "\n";
   const std::string temp_path = directory.peers_file() + ".tmp";
-  std::unique_ptr<base::File> file;
-  base::IoError error = files.open(temp_path, base::OpenMode::kCreate, 0600, file);
-  if (error.ok()) error = file->write_at(0, text);
-  if (error.ok()) error = file->sync_all();
-  if (error.ok()) error = files.rename(temp_path, directory.peers_file());
-  if (error.ok()) error = files.sync_dir(base::folder_of(temp_path));
-  return error.status();
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(temp_path, base::OpenMode::kCreate, 0600));
+  KEELSON_RETURN_IF_ERROR(file->write_at(0, text));
+  KEELSON_RETURN_IF_ERROR(file->sync_all());
+  KEELSON_RETURN_IF_ERROR(files.rename(temp_path, directory.peers_file()));
+  return files.sync_dir(base::folder_of(temp_path));
 }
 
 std::vector<PeerUrls> known_peers(base::FileSystem& files, const Directory& directory,

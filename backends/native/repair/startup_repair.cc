@@ -87,12 +87,11 @@ absl::Status StartupRepair::continue_wal_after(const core::Snapshot& snapshot) {
   state.commit = snapshot.index;
   if (state.term < snapshot.term) state = {snapshot.term, MemberId(), state.commit};
   std::unique_ptr<wal::Wal> wal;
-  base::IoError error =
-      wal::Wal::open(parts_.files, directory_.wal_options(), log_, std::exchange(held_, {}), wal);
-  if (error.ok())
-    error = wal->restart_behind({snapshot.index, snapshot.term, true, snapshot.members}, state);
-  if (error.ok()) error = wal->sync();
-  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_RETURN_IF_ERROR(
+      wal::Wal::open(parts_.files, directory_.wal_options(), log_, std::exchange(held_, {}), wal));
+  KEELSON_RETURN_IF_ERROR(
+      wal->restart_behind({snapshot.index, snapshot.term, true, snapshot.members}, state));
+  KEELSON_RETURN_IF_ERROR(wal->sync());
   wal.reset();
   return directory_.lock(wal::Wal::Use::kWrite, held_);
 }
@@ -103,11 +102,12 @@ absl::Status StartupRepair::run(StateFetch& fetch, node::Network& network) {
   directory_.remove_received(Index(UINT64_MAX)).IgnoreError();
   Phase phase = Phase::kIdle;
   for (int count = 1; (phase = attempt(fetch, network)) != Phase::kFetched; ++count) {
-    uint64_t size = 0;
-    if (phase == Phase::kNoRoom && directory_.database_file() != nullptr &&
-        directory_.database_file()->size(size).ok() && fetch.would_fit(size)) {
-      KEELSON_RETURN_IF_ERROR(discard());
-      continue;
+    if (phase == Phase::kNoRoom && directory_.database_file() != nullptr) {
+      const absl::StatusOr<uint64_t> size = directory_.database_file()->size();
+      if (size.ok() && fetch.would_fit(*size)) {
+        KEELSON_RETURN_IF_ERROR(discard());
+        continue;
+      }
     }
     absl::Status error = fetch.error();
     if (error.ok()) error = absl::CancelledError("the repair was cancelled");

@@ -144,9 +144,9 @@ StateFetch::Phase StateFetch::phase() {
 bool StateFetch::would_fit(uint64_t freed) const {
   const uint64_t bytes =
       received_bytes_ + (parts_.encryption.keys()->encrypts() ? received_bytes_ / 8 : 0);
-  uint64_t free = 0;
-  return parts_.system.files.free_bytes(parts_.directory.snapshots(), free).ok() &&
-         free + freed >= bytes + (bytes > kSyncEvery ? kRoomToLeave : 0);
+  const absl::StatusOr<uint64_t> free =
+      parts_.system.files.free_bytes(parts_.directory.snapshots());
+  return free.ok() && *free + freed >= bytes + (bytes > kSyncEvery ? kRoomToLeave : 0);
 }
 
 MemberId StateFetch::source() const {

@@ -224,10 +224,9 @@ void CatchUp::measure(Follower& follower) const {
   parts_.queue.run([this, cost = follower.cost, first = follower.buffer.before().index.next()] {
     release();
     cost->bytes = parts_.storage.retained_bytes(first);
-    uint64_t free = 0;
-    cost->disk_is_short = cost->bytes > 0 &&
-                          parts_.system.files.free_bytes(parts_.wal_dir, free).ok() &&
-                          free < kMinFreeSegments * parts_.options.segment_bytes;
+    cost->disk_is_short =
+        cost->bytes > 0 && parts_.system.files.free_bytes(parts_.wal_dir).value_or(UINT64_MAX) <
+                               kMinFreeSegments * parts_.options.segment_bytes;
     cost->measuring = false;
   });
 }

@@ -19,7 +19,6 @@ namespace keelson::native {
 
 namespace {
 using Json = nlohmann::ordered_json;
-using base::IoError;
 
 constexpr std::string_view kSuffix = ".snap";
 
@@ -96,20 +95,20 @@ std::string v2_members(const backends::Roster& roster, const std::string& cluste
 }
 
 // The temporary name is one that startup removes.
-IoError write_snap_file(base::FileSystem& files, const std::string& directory,
-                        const core::Snapshot& snapshot) {
+absl::Status write_snap_file(base::FileSystem& files, const std::string& directory,
+                             const core::Snapshot& snapshot) {
   snappb::snapshot envelope;
   core::encode(snapshot, *envelope.mutable_data());
   envelope.set_crc(base::crc32c(0, envelope.data()));
   const std::string name =
       base::hex16(snapshot.term.value()) + "-" + base::hex16(snapshot.index.value());
   const std::string temp_path = directory + "/tmp." + name;
-  std::unique_ptr<base::File> file;
-  IoError error = files.open(temp_path, base::OpenMode::kCreate, 0600, file);
-  if (error.ok()) error = file->write_at(0, envelope.SerializeAsString());
-  if (error.ok()) error = file->sync_all();
-  if (error.ok()) error = files.rename(temp_path, directory + "/" + name + std::string(kSuffix));
-  return error.ok() ? files.sync_dir(directory) : error;
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(temp_path, base::OpenMode::kCreate, 0600));
+  KEELSON_RETURN_IF_ERROR(file->write_at(0, envelope.SerializeAsString()));
+  KEELSON_RETURN_IF_ERROR(file->sync_all());
+  KEELSON_RETURN_IF_ERROR(files.rename(temp_path, directory + "/" + name + std::string(kSuffix)));
+  return files.sync_dir(directory);
 }
 
 bool needs_snap_file(const std::string& version) {
@@ -123,9 +122,9 @@ core::Snapshot members_snapshot(const backends::CheckpointSource& state) {
           v2_members(roster, cluster_version(state))};
 }
 
-IoError maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
-                              const backends::CheckpointSource& state) {
-  if (!needs_snap_file(cluster_version(state))) return {};
+absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
+                                   const backends::CheckpointSource& state) {
+  if (!needs_snap_file(cluster_version(state))) return absl::OkStatus();
   return write_snap_file(files, directory, members_snapshot(state));
 }
 
@@ -136,18 +135,18 @@ absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& d
   KEELSON_ASSIGN_OR_RETURN(const backends::Roster roster, read_roster(checkpoint));
   const core::Snapshot snapshot{checkpoint.index(), checkpoint.term(), conf_state(roster),
                                 v2_members(roster, version)};
-  return write_snap_file(files, directory, snapshot).status();
+  return write_snap_file(files, directory, snapshot);
 }
 
 absl::Status remove_snap_files(base::FileSystem& files, const std::string& directory, Index oldest,
                                size_t max_files) {
-  std::vector<std::string> names;
-  absl::Status status = files.list(directory, names).status();
+  KEELSON_ASSIGN_OR_RETURN(std::vector<std::string> names, files.list(directory));
   std::erase_if(names, [](const std::string& name) { return index_in(name) == Index(); });
+  absl::Status status;
   for (size_t i = 0; i < names.size(); ++i) {
     const bool surplus = max_files != 0 && names.size() - i > max_files;
     if (surplus || index_in(names[i]) < oldest) {
-      status.Update(files.remove(directory + "/" + names[i]).status());
+      status.Update(files.remove(directory + "/" + names[i]));
     }
   }
   return status;

@@ -24,8 +24,8 @@ core::Snapshot members_snapshot(const backends::CheckpointSource& state);
 
 // Writes DIRECTORY/TERM-INDEX.snap if the cluster version allows etcd 3.6 to start on this
 // checkpoint. Durable on return.
-base::IoError maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
-                                    const backends::CheckpointSource& state);
+absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
+                                   const backends::CheckpointSource& state);
 absl::Status maybe_write_snap_file(base::FileSystem& files, const std::string& directory,
                                    backends::CheckpointReader& checkpoint);
 

@@ -16,7 +16,6 @@
 namespace keelson::native {
 
 namespace {
-using base::IoError;
 
 // Adapts a reader so that write_checkpoint() can copy it.
 class ReaderSource final : public backends::CheckpointSource {
@@ -66,12 +65,11 @@ std::string ReceivedSnapshot::encrypted_path() const {
   return path() + ".sealed";
 }
 
-IoError ReceivedSnapshot::begin() {
-  IoError error = parts_.system.files.open(path(), base::OpenMode::kCreate, 0600, file_);
-  if (!error.ok()) return error;
+absl::Status ReceivedSnapshot::begin() {
+  KEELSON_ASSIGN_OR_RETURN(file_, parts_.system.files.open(path(), base::OpenMode::kCreate, 0600));
   if (keys_->encrypts()) file_ = std::make_unique<crypt::EncryptedTempFile>(std::move(file_));
   paced_ = std::make_unique<PacedFile>(*file_, kSyncEvery, room_to_leave());
-  return {};
+  return absl::OkStatus();
 }
 
 RoomToLeave ReceivedSnapshot::room_to_leave() const {
@@ -86,9 +84,9 @@ bool ReceivedSnapshot::write(std::string_view chunk) {
   return status_.ok();
 }
 
-void ReceivedSnapshot::record_result(const IoError& error) {
-  if (error.code == ENOSPC) parts_.on_disk_full();
-  if (!error.ok()) fail(error.status());
+void ReceivedSnapshot::record_result(const absl::Status& error) {
+  if (base::errno_of(error) == ENOSPC) parts_.on_disk_full();
+  if (!error.ok()) fail(error);
 }
 
 // The cause is logged here because the sender may only learn that the transfer failed.
@@ -117,9 +115,9 @@ absl::Status ReceivedSnapshot::store() {
   absl::Status status = prepare_file();
   if (status.ok()) {
     const std::string target = parts_.directory.received(message_.snapshot->index);
-    status = files.rename(encrypts ? encrypted_path() : path(), target).status();
+    status = files.rename(encrypts ? encrypted_path() : path(), target);
   }
-  if (status.ok()) status = files.sync_dir(parts_.directory.snapshots()).status();
+  if (status.ok()) status = files.sync_dir(parts_.directory.snapshots());
   file_.reset();
   if (encrypts || !status.ok()) remove_temp_file(path());
   if (encrypts && !status.ok()) remove_temp_file(encrypted_path());
@@ -129,13 +127,11 @@ absl::Status ReceivedSnapshot::store() {
 // Leaves a validated, synced database file under its temporary name.
 absl::Status ReceivedSnapshot::prepare_file() {
   const bool encrypts = keys_->encrypts();
-  const IoError error =
-      encrypts ? static_cast<crypt::EncryptedTempFile&>(*file_).finish() : sync(*file_);
-  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_RETURN_IF_ERROR(encrypts ? static_cast<crypt::EncryptedTempFile&>(*file_).finish()
+                                   : sync(*file_));
   KEELSON_ASSIGN_OR_RETURN(const auto plain, CheckpointFile::open(std::move(file_)));
   KEELSON_RETURN_IF_ERROR(validate(*plain));
-  KEELSON_RETURN_IF_ERROR(encrypts ? write_encrypted(*plain)
-                                   : plain->keep_sum(sum_, size_).status());
+  KEELSON_RETURN_IF_ERROR(encrypts ? write_encrypted(*plain) : plain->keep_sum(sum_, size_));
   KEELSON_RETURN_IF_ERROR(
       maybe_write_snap_file(parts_.system.files, parts_.directory.snapshots(), *plain));
   // Re-encryption does not see this file, which would bring back plaintext, a retired seed or an
@@ -160,32 +156,32 @@ absl::Status ReceivedSnapshot::validate(CheckpointFile& checkpoint) const {
 }
 
 absl::Status ReceivedSnapshot::write_encrypted(CheckpointFile& plain) const {
-  std::unique_ptr<base::File> file;
-  IoError error = parts_.system.files.open(encrypted_path(), base::OpenMode::kCreate, 0600, file);
-  KEELSON_RETURN_IF_ERROR(error.status());
+  KEELSON_ASSIGN_OR_RETURN(
+      const std::unique_ptr<base::File> file,
+      parts_.system.files.open(encrypted_path(), base::OpenMode::kCreate, 0600));
   // So the disk needs room for one copy, not for two.
   plain.pages().consume(backends::bucket_name(backends::Bucket::kKey));
   const ReaderSource rows(plain);
   uint64_t size = 0;
   PacedFile paced(*file, kSyncEvery, room_to_leave());
-  error = write_checkpoint(crypt::EncryptingSource(rows, keys_), paced, size);
+  absl::Status error = write_checkpoint(crypt::EncryptingSource(rows, keys_), paced, size);
   if (error.ok()) error = sync(*file);
-  if (error.code == ENOSPC) parts_.on_disk_full();
-  return error.ok() ? plain.failure() : error.status();
+  if (base::errno_of(error) == ENOSPC) parts_.on_disk_full();
+  return error.ok() ? plain.failure() : error;
 }
 
-IoError ReceivedSnapshot::sync(base::File& file) const {
+absl::Status ReceivedSnapshot::sync(base::File& file) const {
   const base::MonotonicTime started = parts_.system.clock.now();
-  IoError error = file.sync_all();
+  absl::Status error = file.sync_all();
   metrics_.snapshot_sync_seconds.observe(base::seconds(parts_.system.clock.now() - started));
   return error;
 }
 
 void ReceivedSnapshot::remove_temp_file(const std::string& temp_path) const {
-  const IoError error = parts_.system.files.remove(temp_path);
-  if (error.ok() || error.code == ENOENT) return;
+  const absl::Status error = parts_.system.files.remove(temp_path);
+  if (error.ok() || base::errno_of(error) == ENOENT) return;
   KEELSON_LOG(parts_.system.logger, kWarn, "failed to remove a temporary file",
-              {"error", error.text()});
+              {"error", base::error_text(error)});
 }
 
 }  // namespace keelson::native

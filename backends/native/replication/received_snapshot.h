@@ -37,14 +37,14 @@ class ReceivedSnapshot final : public node::IncomingSnapshot {
   void finish(base::Done<absl::Status> done) override;
 
  private:
-  base::IoError begin();
-  void record_result(const base::IoError& error);
+  absl::Status begin();
+  void record_result(const absl::Status& error);
   void fail(absl::Status status);
   absl::Status store();
   absl::Status prepare_file();
   absl::Status validate(CheckpointFile& checkpoint) const;
   absl::Status write_encrypted(CheckpointFile& plain) const;
-  base::IoError sync(base::File& file) const;
+  absl::Status sync(base::File& file) const;
   void remove_temp_file(const std::string& temp_path) const;
   RoomToLeave room_to_leave() const;
   std::string path() const;            // the file as received

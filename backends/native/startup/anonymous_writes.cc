@@ -20,10 +20,10 @@ constexpr uint32_t kUsername = 2;
 // sender has another page size. A destroyed meta page names no page size, and proves nothing.
 bool written_by_bbolt(base::FileSystem& files, const std::string& path) {
   using bbolt::kPageSize;
-  std::unique_ptr<base::File> file;
+  const absl::StatusOr<std::unique_ptr<base::File>> file =
+      files.open(path, base::OpenMode::kRead, 0);
   std::string head;
-  if (!files.open(path, base::OpenMode::kRead, 0, file).ok() ||
-      !file->read_at(0, 2 * kPageSize, head).ok() || head.size() < 2 * kPageSize) {
+  if (!file.ok() || !(*file)->read_at(0, 2 * kPageSize, head).ok() || head.size() < 2 * kPageSize) {
     return true;
   }
   const auto lacks_sum = [&](size_t id) {

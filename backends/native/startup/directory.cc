@@ -14,8 +14,6 @@
 
 namespace keelson::native {
 
-using base::IoError;
-
 namespace {
 std::string log_folder(const NativeOptions& options) {
   if (options.wal_dir.empty()) return options.data_dir + "/member/wal";
@@ -47,29 +45,27 @@ absl::Status Directory::open(const std::string& metadata) {
   }
   KEELSON_RETURN_IF_ERROR(refuse_unfinished(options_.data_dir, parts_.files));
   bool has_wal = false;
-  IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
-  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(wal::Wal::exists(parts_.files, log_, has_wal));
   KEELSON_RETURN_IF_ERROR(check_wal_location(has_wal));
-  error = base::make_folders(parts_.files, snapshots());
-  if (error.ok()) error = base::make_folders(parts_.files, base::folder_of(log_));
-  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(base::make_folders(parts_.files, snapshots()));
+  KEELSON_RETURN_IF_ERROR(base::make_folders(parts_.files, base::folder_of(log_)));
   KEELSON_LOG(parts_.logger, kInfo,
               has_wal ? "server has already been initialized" : "Initialize and start etcd server",
               {"data-dir", options_.data_dir}, {"dir-type", has_wal ? "member" : "empty"});
-  if (!has_wal) error = wal::Wal::create(parts_.files, wal_options(), metadata);
-  if (error.code == EWOULDBLOCK) return in_use_error();
-  // An earlier process may have been killed before it synced these directories.
-  if (error.ok()) error = base::make_folders(parts_.files, log_);
-  for (const std::string& dir : {snapshots(), member()}) {
-    if (error.ok()) error = parts_.files.sync_dir(dir);
+  if (!has_wal) {
+    const absl::Status created = wal::Wal::create(parts_.files, wal_options(), metadata);
+    if (base::errno_of(created) == EWOULDBLOCK) return in_use_error();
+    KEELSON_RETURN_IF_ERROR(created);
   }
-  return error.status();
+  // An earlier process may have been killed before it synced these directories.
+  KEELSON_RETURN_IF_ERROR(base::make_folders(parts_.files, log_));
+  KEELSON_RETURN_IF_ERROR(parts_.files.sync_dir(snapshots()));
+  return parts_.files.sync_dir(member());
 }
 
 absl::Status Directory::find() const {
   bool has_wal = false;
-  const IoError error = wal::Wal::exists(parts_.files, log_, has_wal);
-  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(wal::Wal::exists(parts_.files, log_, has_wal));
   if (has_wal) return absl::OkStatus();
   return parts_.files.exists(database())
              ? missing_wal_error()
@@ -79,13 +75,11 @@ absl::Status Directory::find() const {
 // Creating a new WAL next to old data, or using the wrong WAL, would lose acknowledged writes.
 absl::Status Directory::check_wal_location(bool has_wal) {
   const std::string usual = member() + "/wal";
-  std::string folder, own, other;
+  KEELSON_ASSIGN_OR_RETURN(const std::string own, parts_.files.resolve(log_));
+  KEELSON_ASSIGN_OR_RETURN(const std::string folder, parts_.files.resolve(member()));
+  KEELSON_ASSIGN_OR_RETURN(const std::string other, parts_.files.resolve(usual));
   bool has_default_wal = false;
-  IoError error = parts_.files.resolve(log_, own);
-  if (error.ok()) error = parts_.files.resolve(member(), folder);
-  if (error.ok()) error = parts_.files.resolve(usual, other);
-  if (error.ok() && own != other) error = wal::Wal::exists(parts_.files, usual, has_default_wal);
-  if (!error.ok()) return error.status();
+  if (own != other) KEELSON_RETURN_IF_ERROR(wal::Wal::exists(parts_.files, usual, has_default_wal));
   elsewhere_ = own != folder + "/wal";
   if (has_default_wal) {
     return absl::FailedPreconditionError(
@@ -121,31 +115,30 @@ absl::Status Directory::in_use_error() const {
 }
 
 absl::Status Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held) {
-  IoError error = wal::Wal::lock(parts_.files, wal_options(), use, held);
+  absl::Status error = wal::Wal::lock(parts_.files, wal_options(), use, held);
   if (error.ok() && held.empty())
     return absl::DataLossError("no write-ahead log segment found in " + log_);
   if (error.ok() && db_lock_ == nullptr && parts_.files.exists(database())) {
-    std::unique_ptr<base::File> file;
-    error = base::open_to_lock(parts_.files, database(), file);
-    db_lock_ = std::move(file);
-    if (error.ok()) error = db_lock_->lock_flock();
+    absl::StatusOr<std::unique_ptr<base::File>> file = base::open_to_lock(parts_.files, database());
+    if (file.ok()) db_lock_ = *std::move(file);
+    error = db_lock_ != nullptr ? db_lock_->lock(base::LockKind::kFlock) : file.status();
   }
-  return error.code == EWOULDBLOCK ? in_use_error() : error.status();
+  return base::errno_of(error) == EWOULDBLOCK ? in_use_error() : error;
 }
 
-IoError Directory::install_database(const std::string& path, std::shared_ptr<base::File> file) {
-  IoError error = file->lock_flock();
-  if (error.ok()) error = parts_.files.rename(path, database());
-  if (!error.ok()) return error;
+absl::Status Directory::install_database(const std::string& path,
+                                         std::shared_ptr<base::File> file) {
+  KEELSON_RETURN_IF_ERROR(file->lock(base::LockKind::kFlock));
+  KEELSON_RETURN_IF_ERROR(parts_.files.rename(path, database()));
   // The old file is only closed: a backup job may still be reading it.
   db_lock_ = std::move(file);
   return parts_.files.sync_dir(snapshots());
 }
 
 absl::Status Directory::remove_database() {
-  IoError error = parts_.files.remove(database());
-  if (error.ok() || error.code == ENOENT) error = parts_.files.sync_dir(snapshots());
-  KEELSON_RETURN_IF_ERROR(error.status());
+  absl::Status error = parts_.files.remove(database());
+  if (error.ok() || base::errno_of(error) == ENOENT) error = parts_.files.sync_dir(snapshots());
+  KEELSON_RETURN_IF_ERROR(error);
   // The store's old state keeps the handle until it is replaced.
   const std::shared_ptr<base::File> file = std::exchange(db_lock_, nullptr);
   if (file != nullptr && file->is_only_handle()) base::free_in_steps(*file);
@@ -153,30 +146,29 @@ absl::Status Directory::remove_database() {
 }
 
 absl::Status Directory::install_received(Index index) {
-  std::unique_ptr<base::File> file;
-  IoError error = base::open_to_lock(parts_.files, received(index), file);
-  if (error.ok()) error = install_database(received(index), std::move(file));
-  return error.status();
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
+                           base::open_to_lock(parts_.files, received(index)));
+  return install_database(received(index), std::move(file));
 }
 
 absl::Status Directory::remove_received(Index until) const {
-  std::vector<std::string> names;
-  absl::Status status = parts_.files.list(snapshots(), names).status();
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, parts_.files.list(snapshots()));
+  absl::Status status;
   const std::string last = received(until);
   for (const std::string& name : names) {
     const std::string path = snapshots() + "/" + name;
     const bool old = name.ends_with(".snap.db") && path.size() == last.size() && path <= last;
-    if (old) status.Update(parts_.files.remove(path).status());
+    if (old) status.Update(parts_.files.remove(path));
   }
   return status;
 }
 
 void Directory::remove_leftovers() const {
-  std::vector<std::string> names;
-  absl::Status status = parts_.files.list(snapshots(), names).status();
-  for (const std::string& name : names) {
+  const absl::StatusOr<std::vector<std::string>> names = parts_.files.list(snapshots());
+  absl::Status status = names.status();
+  for (const std::string& name : names.value_or(std::vector<std::string>())) {
     if (name.starts_with("db.tmp") || name.starts_with("tmp")) {
-      status.Update(parts_.files.remove(snapshots() + "/" + name).status());
+      status.Update(parts_.files.remove(snapshots() + "/" + name));
     }
   }
   if (status.ok()) return;
@@ -208,10 +200,10 @@ void Directory::warn_about_unknown_files() const {
        }},
   };
   for (const auto& folder : folders) {
-    std::vector<std::string> names;
-    if (!parts_.files.list(folder.dir, names).ok()) continue;
-    std::sort(names.begin(), names.end());
-    for (const std::string& name : names) {
+    absl::StatusOr<std::vector<std::string>> names = parts_.files.list(folder.dir);
+    if (!names.ok()) continue;
+    std::sort(names->begin(), names->end());
+    for (const std::string& name : *names) {
       const std::string path = folder.dir + "/" + name;
       if (folder.known(name) || path == log_) continue;
       KEELSON_LOG(parts_.logger, kWarn, folder.message, {"path", path});

@@ -48,7 +48,7 @@ class Directory {
   absl::Status lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& held);
   // Renames the synced file at `path` to database(). It is locked first, so that the database file
   // is never unlocked.
-  base::IoError install_database(const std::string& path, std::shared_ptr<base::File> file);
+  absl::Status install_database(const std::string& path, std::shared_ptr<base::File> file);
   // The locked handle of database(), or null. Sharing it lets File::is_only_handle() tell whether
   // another process has the file open.
   const std::shared_ptr<base::File>& database_file() const { return db_lock_; }

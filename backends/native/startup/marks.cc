@@ -14,9 +14,9 @@ std::string mark_path(const std::string& data_dir, std::string_view mark) {
 
 absl::Status set_mark(base::FileSystem& files, const std::string& data_dir, std::string_view mark) {
   const std::string path = mark_path(data_dir, mark);
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kCreate, 0600, file).status());
-  return files.sync_dir(base::folder_of(path)).status();
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kCreate, 0600));
+  return files.sync_dir(base::folder_of(path));
 }
 
 bool has_mark(base::FileSystem& files, const std::string& data_dir, std::string_view mark) {
@@ -26,7 +26,7 @@ bool has_mark(base::FileSystem& files, const std::string& data_dir, std::string_
 absl::Status remove_mark(base::FileSystem& files, const std::string& data_dir,
                          std::string_view mark) {
   if (!has_mark(files, data_dir, mark)) return absl::OkStatus();
-  return files.remove(mark_path(data_dir, mark)).status();
+  return files.remove(mark_path(data_dir, mark));
 }
 
 }  // namespace keelson::native

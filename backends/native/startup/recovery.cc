@@ -97,7 +97,7 @@ absl::Status Recovery::finish(Directory& directory) {
   }
   if (received_ != Index()) {
     KEELSON_RETURN_IF_ERROR(
-        directory.install_database(directory.received(received_), checkpoint_->file()).status());
+        directory.install_database(directory.received(received_), checkpoint_->file()));
   }
   if (!ahead_) return absl::OkStatus();
   return maybe_write_snap_file(parts_.files, directory_.snapshots(), *checkpoint_);
@@ -108,11 +108,11 @@ absl::Status Recovery::open_checkpoint(const std::string& path) {
   base::MonotonicTime started = parts_.clock.now();
   std::shared_ptr<base::File> file = directory_.database_file();
   if (file == nullptr || path != directory_.database()) {
-    std::unique_ptr<base::File> received;
-    KEELSON_RETURN_IF_ERROR(base::open_to_lock(parts_.files, path, received).status());
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> received,
+                             base::open_to_lock(parts_.files, path));
     file = std::move(received);
   }
-  KEELSON_RETURN_IF_ERROR(file->size(checkpoint_bytes_).status());
+  KEELSON_ASSIGN_OR_RETURN(checkpoint_bytes_, file->size());
   const bool older = base_ == Base::kOlderCheckpoint && received_ == Index();
   auto opened = CheckpointFile::open(
       std::move(file), older ? bbolt::Reader::State::kOlder : bbolt::Reader::State::kNewest);

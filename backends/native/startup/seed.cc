@@ -34,15 +34,13 @@ absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
   const Metadata& metadata = plan.metadata;
   wal::WalOptions options;
   options.dir = dir;
-  base::IoError error = wal::Wal::create(files, options, encode(metadata));
+  KEELSON_RETURN_IF_ERROR(wal::Wal::create(files, options, encode(metadata)));
   std::vector<wal::HeldSegment> held;
-  if (error.ok()) error = wal::Wal::lock(files, options, wal::Wal::Use::kWrite, held);
-  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(wal::Wal::lock(files, options, wal::Wal::Use::kWrite, held));
   wal::Recovered recovered;
   KEELSON_RETURN_IF_ERROR(wal::recover(files, dir, Index(), recovered));
   std::unique_ptr<wal::Wal> log;
-  error = wal::Wal::open(files, options, recovered, std::move(held), log);
-  if (!error.ok()) return error.status();
+  KEELSON_RETURN_IF_ERROR(wal::Wal::open(files, options, recovered, std::move(held), log));
 
   const std::vector<core::Entry> entries = bootstrap_entries(plan);
   const core::HardState state{Term(1), metadata.member, entries.back().index};
@@ -52,19 +50,18 @@ absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
   snapshot.has_conf_state = true;
   for (const model::Member& member : plan.members)
     snapshot.conf_state.voters.push_back(member.id.value());
-  error = log->append(entries, state);
-  if (error.ok()) error = log->append_snapshot(snapshot);
-  if (error.ok()) error = log->sync();
-  return error.status();
+  KEELSON_RETURN_IF_ERROR(log->append(entries, state));
+  KEELSON_RETURN_IF_ERROR(log->append_snapshot(snapshot));
+  return log->sync();
 }
 
 // A seed is at term 1, and the first election raises the term. The file is looked at first, so that
 // the long log of a directory that was in use is not read.
 bool is_unserved_seed(base::FileSystem& files, const std::string& database,
                       const std::string& wal_dir) {
-  std::unique_ptr<base::File> file;
-  if (!files.open(database, base::OpenMode::kRead, 0, file).ok()) return false;
-  const auto rows = CheckpointFile::open(std::move(file));
+  absl::StatusOr<std::unique_ptr<base::File>> file = files.open(database, base::OpenMode::kRead, 0);
+  if (!file.ok()) return false;
+  const auto rows = CheckpointFile::open(*std::move(file));
   if (!rows.ok() || (*rows)->term() > Term(1)) return false;
   wal::Recovered log;
   if (!wal::recover(files, wal_dir, Index(), log).ok()) return false;

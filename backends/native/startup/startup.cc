@@ -99,8 +99,7 @@ absl::StatusOr<std::unique_ptr<WalStorage>> open_wal(const StartupParts& parts, 
   KEELSON_RETURN_IF_ERROR(recovery.finish(parts.directory));
   std::unique_ptr<wal::Wal> files;
   KEELSON_RETURN_IF_ERROR(wal::Wal::open(parts.system.files, parts.directory.wal_options(),
-                                         recovery.log(), std::move(held), files)
-                              .status());
+                                         recovery.log(), std::move(held), files));
   parts.directory.warn_about_unknown_files();
   auto storage = std::make_unique<WalStorage>(
       std::move(files), recovery.log().state, recovery.recorded(),

@@ -19,9 +19,10 @@ PositionSaver::PositionSaver(const Environment& env, const Progress& progress)
 
 SavedPosition PositionSaver::read() {
   if (env_.options.data_dir.empty() || !env_.files.exists(path_)) return {};
-  std::unique_ptr<base::File> file;
-  absl::Status status = env_.files.open(path_, base::OpenMode::kRead, 0, file).status();
-  if (status.ok()) status = file->read_at(0, kMaxPositionFileBytes, saved_).status();
+  const absl::StatusOr<std::unique_ptr<base::File>> file =
+      env_.files.open(path_, base::OpenMode::kRead, 0);
+  absl::Status status = file.status();
+  if (status.ok()) status = (*file)->read_at(0, kMaxPositionFileBytes, saved_);
   absl::StatusOr<SavedPosition> saved = status.ok() ? decode_position(saved_) : status;
   if (saved.ok()) return *std::move(saved);
   KEELSON_LOG(env_.logger, kWarn, "cannot read the position file; starting without it",
@@ -50,9 +51,9 @@ void PositionSaver::save() {
   std::string text = encode_position(*position);
   if (text == saved_) return;
   const std::string& folder = env_.options.data_dir;
-  absl::Status status = env_.files.exists(folder) ? absl::OkStatus()
-                                                  : base::make_folders(env_.files, folder).status();
-  if (status.ok()) status = base::replace_file(env_.files, path_, 0600, text).status();
+  absl::Status status =
+      env_.files.exists(folder) ? absl::OkStatus() : base::make_folders(env_.files, folder);
+  if (status.ok()) status = base::replace_file(env_.files, path_, 0600, text);
   if (status.ok()) saved_ = std::move(text);
   if (std::exchange(failing_, !status.ok()) || status.ok()) return;
   KEELSON_LOG(env_.logger, kWarn,

@@ -37,7 +37,7 @@ uint64_t BucketScan::distance_to_next(size_t leaf) const {
 absl::Status BucketScan::fill(Window& window, uint64_t page, uint64_t count) const {
   window.first_page = page;
   const size_t size = count * page_size_;
-  KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, window.bytes).status());
+  KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, window.bytes));
   return window.bytes.size() == size ? absl::OkStatus() : corrupt_page(page, "truncated");
 }
 

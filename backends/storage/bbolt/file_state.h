@@ -56,6 +56,6 @@ struct FileState {
 
 // Makes both meta pages lead to the current state, with the current high-water mark, durably. So
 // the pages that the last transaction replaced can be released, and the file can be truncated.
-base::IoError mirror_meta_page(base::File& file, FileState& state);
+absl::Status mirror_meta_page(base::File& file, FileState& state);
 
 }  // namespace keelson::bbolt

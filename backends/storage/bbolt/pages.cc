@@ -39,7 +39,7 @@ std::string meta_page(uint64_t txid, const Layout& layout, uint64_t id) {
   return out;
 }
 
-base::IoError write_sum(base::File& file, uint64_t id, const Layout& layout) {
+absl::Status write_sum(base::File& file, uint64_t id, const Layout& layout) {
   return file.write_at((id + 1) * kPageSize - kSumSize, sum_text(layout));
 }
 
@@ -182,8 +182,7 @@ Child describe_page(std::string_view image, size_t page_size,
 }
 
 absl::Status read_page(base::File& file, const Child& page, std::string& out) {
-  KEELSON_RETURN_IF_ERROR(
-      file.read_at(page.page * kPageSize, page.pages * kPageSize, out).status());
+  KEELSON_RETURN_IF_ERROR(file.read_at(page.page * kPageSize, page.pages * kPageSize, out));
   return check_page(page, out);
 }
 

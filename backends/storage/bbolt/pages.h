@@ -40,7 +40,7 @@ struct Layout {
 // The meta page with number `id`, 0 or 1. Its last kSumSize bytes hold Layout::sum.
 std::string meta_page(uint64_t txid, const Layout& layout, uint64_t id);
 // Writes only those bytes.
-base::IoError write_sum(base::File& file, uint64_t id, const Layout& layout);
+absl::Status write_sum(base::File& file, uint64_t id, const Layout& layout);
 
 // The value of a bucket in the root: its root page, or 0 before an inline leaf.
 std::string bucket_header(uint64_t root);
@@ -101,7 +101,7 @@ class PageBuilder {
 // Allocates pages, and writes adjacent ones in large pieces. The first error is kept.
 class PageWriter {
  public:
-  using Output = std::function<base::IoError(uint64_t offset, std::string_view pages)>;
+  using Output = std::function<absl::Status(uint64_t offset, std::string_view pages)>;
 
   // Without an output it only allocates.
   explicit PageWriter(Output output, FreePages free = FreePages())
@@ -109,14 +109,14 @@ class PageWriter {
 
   Child write(const PageBuilder& page);
   void flush();
-  const base::IoError& error() const { return error_; }
+  const absl::Status& error() const { return error_; }
   FreePages& free() { return free_; }
   uint32_t tree_sum() const { return tree_sum_; }  // of the pages written
 
  private:
   const Output output_;
   FreePages free_;
-  base::IoError error_;
+  absl::Status error_;
   std::string buffer_;
   uint64_t buffer_at_ = 0;  // its first page
   uint32_t tree_sum_ = 0;

@@ -81,11 +81,9 @@ Stamp Reader::newest_stamp(base::File& file) {
 }
 
 absl::Status Reader::read_meta(State state) {
-  uint64_t size = 0;
   std::string head;
-  KEELSON_RETURN_IF_ERROR(file_.size(size).status());
-  base::IoError error = file_.read_at(0, kMaxPageSize + kPageHeaderSize + kMetaSize, head);
-  if (!error.ok()) return error.status();
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file_.size());
+  KEELSON_RETURN_IF_ERROR(file_.read_at(0, kMaxPageSize + kPageHeaderSize + kMetaSize, head));
   Meta meta;
   if (size < 3 * kMinPageSize) {
     return absl::DataLossError("database file of " + std::to_string(size) + " bytes is too short");
@@ -134,8 +132,7 @@ absl::Status Reader::add_to_file_sum(Extent extent, uint32_t& sum) {
   std::string pages;
   const uint64_t end = extent.end() * page_size_;
   for (uint64_t at = extent.page * page_size_; at < end; at += pages.size()) {
-    KEELSON_RETURN_IF_ERROR(
-        file_.read_at(at, std::min<uint64_t>(kWindow, end - at), pages).status());
+    KEELSON_RETURN_IF_ERROR(file_.read_at(at, std::min<uint64_t>(kWindow, end - at), pages));
     if (pages.empty()) return absl::DataLossError("database file is truncated");
     sum = base::crc32c(sum, pages);
   }
@@ -200,8 +197,7 @@ absl::StatusOr<FileState> Reader::load_state(std::string_view large, std::vector
   KEELSON_RETURN_IF_ERROR(skip_to(pages_));
   KEELSON_RETURN_IF_ERROR(compare_sum(whole_file ? file_sum : tree_sum));
   // A copy that began before a restart may still need pages above the high-water mark.
-  uint64_t size = 0;
-  KEELSON_RETURN_IF_ERROR(file_.size(size).status());
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file_.size());
   const uint64_t end = std::max(pages_, size / kPageSize);
   unused.push_back({pages_, end - pages_});
   state.replaced_pages += end - pages_;
@@ -301,7 +297,7 @@ absl::Status Reader::load(uint64_t page, std::string& out) {
   if (page < window_at_ || page >= window_at_ + window_pages) {
     const bool follows = page >= window_at_ && (page - window_at_) * page_size_ <= kWindow * 2;
     const size_t size = follows ? std::clamp(window_.size() * 2, page_size_, kWindow) : page_size_;
-    KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, window_).status());
+    KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, window_));
     window_at_ = page;
     window_pages = window_.size() / page_size_;
     if (window_pages == 0) return corrupt_page(page, "beyond the end of the file");
@@ -316,7 +312,7 @@ absl::Status Reader::load(uint64_t page, std::string& out) {
     out.assign(window_, at, size);
     return absl::OkStatus();
   }
-  KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, out).status());
+  KEELSON_RETURN_IF_ERROR(file_.read_at(page * page_size_, size, out));
   return out.size() == size ? absl::OkStatus() : corrupt_page(page, "truncated");
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/storage/bbolt/writer.h"
 
 namespace keelson::bbolt {
@@ -53,7 +54,7 @@ void Transaction::begin_splice(std::string_view name, size_t begin_leaf, size_t 
   next_old_ = begin_leaf;
 }
 
-base::IoError Transaction::add(std::string_view key, std::string_view value) {
+absl::Status Transaction::add(std::string_view key, std::string_view value) {
   KEELSON_CHECK(!bucket_.empty(), "row outside a bucket");
   KEELSON_CHECK(std::string_view(last_key_) < key, "rows out of order");
   last_key_.assign(key);
@@ -167,7 +168,7 @@ void Transaction::end_whole() {
 
 // --- The end ---
 
-base::IoError Transaction::prepare() {
+absl::Status Transaction::prepare() {
   KEELSON_CHECK(bucket_.empty() && !prepared_, "prepared once, after the last bucket");
   PageBuilder root(kLeafFlag);
   for (const auto& [name, bucket] : buckets_) root.add(name, bucket.value, kBucketElement);
@@ -176,7 +177,7 @@ base::IoError Transaction::prepare() {
   pages_.flush();
   const Layout layout{root_.page, pages_.free().end(),
                       *state_.layout.sum - replaced_sum_ + pages_.tree_sum(), true, stamp_};
-  base::IoError error = pages_.error();
+  absl::Status error = pages_.error();
   // The checksum lies in another sector than the rest of its meta page. It becomes durable first,
   // while that page is still the older one, so that a torn write cannot make the two disagree.
   if (error.ok() && state_.txid != 0) error = write_sum(file_, 1 - state_.meta_page, layout);
@@ -184,20 +185,17 @@ base::IoError Transaction::prepare() {
   return error;
 }
 
-base::IoError Transaction::commit(uint64_t min_txid) {
+absl::Status Transaction::commit(uint64_t min_txid) {
   KEELSON_CHECK(prepared_.has_value(), "the pages come before the meta page");
   const bool first = state_.txid == 0;
   // bbolt writes transaction N into meta page N mod 2, which then is the older one.
   const uint64_t page = first ? 0 : 1 - state_.meta_page;
   uint64_t txid = std::max(state_.txid + 1, min_txid);
   if (txid % 2 != page) ++txid;
-  base::IoError error = first ? base::IoError{} : file_.sync_data();
-  if (error.ok()) {
-    error = file_.write_at(
-        page * kPageSize, first ? head_pages(txid, *prepared_) : meta_page(txid, *prepared_, page));
-  }
-  if (error.ok()) error = first ? file_.sync_all() : file_.sync_data();
-  if (!error.ok()) return error;
+  if (!first) KEELSON_RETURN_IF_ERROR(file_.sync_data());
+  KEELSON_RETURN_IF_ERROR(file_.write_at(
+      page * kPageSize, first ? head_pages(txid, *prepared_) : meta_page(txid, *prepared_, page)));
+  KEELSON_RETURN_IF_ERROR(first ? file_.sync_all() : file_.sync_data());
   state_.layout = *prepared_;
   state_.meta_page = page;
   state_.older_txid = first ? txid : state_.txid;
@@ -208,7 +206,7 @@ base::IoError Transaction::commit(uint64_t min_txid) {
   state_.free = std::move(pages_.free());
   for (const Extent& extent : replaced_) state_.replaced_pages += extent.count;
   state_.replaced.push_back({txid, std::move(replaced_)});
-  return {};
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::bbolt

@@ -31,7 +31,7 @@ class Transaction {
   // Replaces the leaves [begin, end) of FileState::large with what is added and kept. At most once.
   void begin_splice(std::string_view name, size_t begin, size_t end);
   // Rows come in ascending order. The first error is kept and returned by every later call.
-  base::IoError add(std::string_view key, std::string_view value);
+  absl::Status add(std::string_view key, std::string_view value);
   void keep_leaf(size_t index);
   void end_bucket();
 
@@ -40,10 +40,10 @@ class Transaction {
 
   void set_stamp(Stamp stamp) { stamp_ = stamp; }  // in place of the file's
   // Writes the remaining pages. Until commit(), readers see the file as it was.
-  base::IoError prepare();
+  absl::Status prepare();
   // Makes the transaction durable, with an ID of at least `min_txid`. After an error the file has
   // either state. REQUIRES: prepare() succeeded.
-  base::IoError commit(uint64_t min_txid);
+  absl::Status commit(uint64_t min_txid);
 
  private:
   void begin(std::string_view name);

@@ -4,6 +4,7 @@
 
 #include "api/base/check.h"
 #include "api/base/digest.h"
+#include "api/base/status.h"
 #include "backends/storage/bbolt/format.h"
 #include "backends/storage/bbolt/tree.h"
 
@@ -14,9 +15,9 @@ std::string head_pages(uint64_t txid, const Layout& layout) {
   return meta_page(txid, layout, 0) + meta_page(txid - 1, layout, 1);
 }
 
-base::IoError write_sum(base::File& file, uint32_t sum) {
-  base::IoError error = write_sum(file, 0, {.sum = sum});
-  return error.ok() ? write_sum(file, 1, {.sum = sum}) : error;
+absl::Status write_sum(base::File& file, uint32_t sum) {
+  KEELSON_RETURN_IF_ERROR(write_sum(file, 0, {.sum = sum}));
+  return write_sum(file, 1, {.sum = sum});
 }
 
 std::string inline_bucket(const PageBuilder& leaf) {
@@ -38,7 +39,7 @@ BulkWriter::Output BulkWriter::with_sum(Output output) {
   };
 }
 
-base::IoError BulkWriter::begin_bucket(std::string_view name) {
+absl::Status BulkWriter::begin_bucket(std::string_view name) {
   KEELSON_CHECK(!in_bucket_, "bucket within a bucket");
   KEELSON_CHECK(bucket_.empty() || std::string_view(bucket_) < name, "buckets out of order");
   in_bucket_ = true;
@@ -49,7 +50,7 @@ base::IoError BulkWriter::begin_bucket(std::string_view name) {
   return pages_.error();
 }
 
-base::IoError BulkWriter::add(std::string_view key, std::string_view value) {
+absl::Status BulkWriter::add(std::string_view key, std::string_view value) {
   KEELSON_CHECK(in_bucket_, "row outside a bucket");
   if (leaf_.count() > 0 && !leaf_.fits(key.size() + value.size(), kLeafLimit)) flush_leaf();
   leaf_.add(key, value);
@@ -63,7 +64,7 @@ void BulkWriter::flush_leaf() {
   leaf_.clear();
 }
 
-base::IoError BulkWriter::end_bucket() {
+absl::Status BulkWriter::end_bucket() {
   KEELSON_CHECK(in_bucket_, "end without a bucket");
   in_bucket_ = false;
   if (leaves_.empty() && leaf_.size() <= kMaxInlineBucket) {
@@ -77,7 +78,7 @@ base::IoError BulkWriter::end_bucket() {
   return pages_.error();
 }
 
-base::IoError BulkWriter::finish(Layout& layout) {
+absl::Status BulkWriter::finish(Layout& layout) {
   KEELSON_CHECK(!in_bucket_, "finish within a bucket");
   const uint64_t root = pages_.write(root_).page;
   pages_.flush();

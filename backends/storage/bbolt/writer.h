@@ -24,7 +24,7 @@ namespace keelson::bbolt {
 std::string head_pages(uint64_t txid, const Layout& layout);
 
 // Layout::sum for a file that was written without one. REQUIRES: pages of kPageSize, as ours.
-base::IoError write_sum(base::File& file, uint32_t sum);
+absl::Status write_sum(base::File& file, uint32_t sum);
 
 // The value of a bucket whose only leaf is `leaf`. REQUIRES: leaf.size() <= kMaxInlineBucket.
 std::string inline_bucket(const PageBuilder& leaf);
@@ -42,12 +42,12 @@ class BulkWriter {
   // Buckets come in ascending byte order of their names, rows in ascending order of their keys,
   // both unique (checked: a violation is a bug of ours). Keys are non-empty and at most 32,768
   // bytes. The first error is kept and returned by every later call.
-  base::IoError begin_bucket(std::string_view name);
-  base::IoError add(std::string_view key, std::string_view value);
-  base::IoError end_bucket();
+  absl::Status begin_bucket(std::string_view name);
+  absl::Status add(std::string_view key, std::string_view value);
+  absl::Status end_bucket();
 
   // Writes the root; what is left to write are the head pages. Last call.
-  base::IoError finish(Layout& layout);
+  absl::Status finish(Layout& layout);
 
  private:
   Output with_sum(Output output);

@@ -72,7 +72,7 @@ std::optional<RowFile::Found> RowFile::find(model::RowId row) const {
 absl::StatusOr<model::RecordRef> RowFile::read(const Found& found,
                                                const model::Record& evicted) const {
   std::string stored;
-  KEELSON_RETURN_IF_ERROR(file_->read_at(found.place.offset, found.place.size, stored).status());
+  KEELSON_RETURN_IF_ERROR(file_->read_at(found.place.offset, found.place.size, stored));
   return parse(found, stored, evicted);
 }
 

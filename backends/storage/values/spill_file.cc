@@ -40,13 +40,13 @@ std::shared_ptr<base::File> closed_in_steps(std::unique_ptr<base::File> file) {
 absl::StatusOr<std::unique_ptr<SpillFile>> SpillFile::create(const SpillOptions& options,
                                                              base::FileSystem& files) {
   if (options.create_directory && !files.exists(options.directory))
-    KEELSON_RETURN_IF_ERROR(base::make_folders(files, options.directory).status());
+    KEELSON_RETURN_IF_ERROR(base::make_folders(files, options.directory));
   std::string suffix(8, '\0');
   crypt::random_bytes(suffix.data(), suffix.size());
   const std::string path = options.directory + "/keelson-values-" + base::hex_bytes(suffix);
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(files.open(path, base::OpenMode::kCreateNew, 0600, file).status());
-  KEELSON_RETURN_IF_ERROR(files.remove(path).status());
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kCreateNew, 0600));
+  KEELSON_RETURN_IF_ERROR(files.remove(path));
   return std::unique_ptr<SpillFile>(new SpillFile(options, files, std::move(file)));
 }
 
@@ -83,16 +83,16 @@ bool SpillFile::buffer_full() const {
 }
 
 absl::Status SpillFile::write(uint64_t reserved_bytes) {
-  uint64_t free = 0;
+  const absl::StatusOr<uint64_t> free = files_.free_bytes(directory_);
   // If the free space is unknown, the write itself finds out.
-  if (files_.free_bytes(directory_, free).ok() && free < reserved_bytes + buffer_.size()) {
-    return absl::ResourceExhaustedError("the disk has only " + std::to_string(free >> 20) +
+  if (free.ok() && *free < reserved_bytes + buffer_.size()) {
+    return absl::ResourceExhaustedError("the disk has only " + std::to_string(*free >> 20) +
                                         " MiB free, and " + std::to_string(reserved_bytes >> 20) +
                                         " MiB are left for other files");
   }
-  const base::IoError error = rows_->file().write_at(bytes_, buffer_);
+  absl::Status error = rows_->file().write_at(bytes_, buffer_);
   if (!error.ok()) (void)rows_->file().truncate(bytes_);  // only to give the space back
-  return error.status();
+  return error;
 }
 
 absl::Status SpillFile::flush(uint64_t reserved_bytes) {

@@ -105,11 +105,11 @@ absl::StatusOr<SpillStore::Replacement> SpillStore::begin_replacement(
     const backends::RowTotals& live) {
   const uint64_t needed =
       std::min(file_bytes(), static_cast<uint64_t>(live.bytes)) + replacement_reserve(options_);
-  uint64_t free = 0;
-  if (parts_.files.free_bytes(options_.directory, free).ok() && free < needed) {
+  const absl::StatusOr<uint64_t> free = parts_.files.free_bytes(options_.directory);
+  if (free.ok() && *free < needed) {
     return absl::ResourceExhaustedError("a new file needs " + std::to_string(needed >> 20) +
                                         " MiB, but the disk has only " +
-                                        std::to_string(free >> 20) + " MiB free");
+                                        std::to_string(*free >> 20) + " MiB free");
   }
   KEELSON_ASSIGN_OR_RETURN(auto file, SpillFile::create(options_, parts_.files));
   return Replacement{std::move(file)};

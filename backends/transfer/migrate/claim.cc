@@ -16,8 +16,8 @@ void NewPaths::add(const std::string& path) {
 void NewPaths::remove() {
   for (; !paths_.empty(); paths_.pop_back()) {
     if (!parts_.files.exists(paths_.back())) continue;
-    const base::IoError error = parts_.files.remove(paths_.back());
-    if (error.code != ENOTEMPTY) warn_if_not_removed(parts_, error);
+    const absl::Status error = parts_.files.remove(paths_.back());
+    if (base::errno_of(error) != ENOTEMPTY) warn_if_not_removed(parts_, error);
   }
 }
 
@@ -32,18 +32,19 @@ void warn_if_still_marked(const Parts& parts, const absl::Status& undone) {
               {"error", base::error_text(undone)});
 }
 
-base::IoError lock_new_file(base::FileSystem& files, const std::string& path,
-                            std::unique_ptr<base::File>& out) {
-  std::unique_ptr<base::File> file;
-  base::IoError error = files.open(path, base::OpenMode::kCreateNew, 0600, file);
-  if (error.code == EEXIST) error = files.open(path, base::OpenMode::kReadWrite, 0, file);
-  if (!error.ok()) return error;
+absl::Status lock_new_file(base::FileSystem& files, const std::string& path,
+                           std::unique_ptr<base::File>& out) {
+  absl::StatusOr<std::unique_ptr<base::File>> opened =
+      files.open(path, base::OpenMode::kCreateNew, 0600);
+  if (base::errno_of(opened.status()) == EEXIST)
+    opened = files.open(path, base::OpenMode::kReadWrite, 0);
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file, std::move(opened));
   // A file system without locks is still a valid destination.
-  if (file->lock_flock().code == EWOULDBLOCK || !files.exists(path)) {
-    return {EWOULDBLOCK, "lock " + path};
+  if (base::errno_of(file->lock(base::LockKind::kFlock)) == EWOULDBLOCK || !files.exists(path)) {
+    return base::io_error(EWOULDBLOCK, "lock " + path);
   }
   out = std::move(file);
-  return {};
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::migrate

@@ -35,7 +35,7 @@ void warn_if_still_marked(const Parts& parts, const absl::Status& undone);
 
 // Opens or creates `path` without truncating it, and locks it for as long as `out` lives.
 // EWOULDBLOCK if another process has it, or has just renamed or removed it.
-base::IoError lock_new_file(base::FileSystem& files, const std::string& path,
-                            std::unique_ptr<base::File>& out);
+absl::Status lock_new_file(base::FileSystem& files, const std::string& path,
+                           std::unique_ptr<base::File>& out);
 
 }  // namespace keelson::migrate

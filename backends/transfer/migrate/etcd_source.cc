@@ -22,9 +22,8 @@ class EtcdSource final : public Source {
 
   absl::Status open() override {
     if (!access_.fetch) return absl::UnimplementedError("no client is available for " + endpoint_);
-    std::unique_ptr<base::File> file;
-    KEELSON_RETURN_IF_ERROR(
-        parts_.files.open(path_, base::OpenMode::kCreateNew, 0600, file).status());
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
+                             parts_.files.open(path_, base::OpenMode::kCreateNew, 0600));
     made_ = true;
     KEELSON_RETURN_IF_ERROR(base::with_context("cannot fetch a snapshot from " + endpoint_,
                                                access_.fetch(endpoint_, *file)));

@@ -129,10 +129,10 @@ std::vector<std::string> existing_files(const std::vector<std::string>& names,
   std::vector<std::string> out;
   std::set<std::string> seen;
   for (const std::string& name : names) {
-    std::string resolved;
-    if (!files.resolve(name, resolved).ok()) continue;
+    const absl::StatusOr<std::string> resolved = files.resolve(name);
+    if (!resolved.ok()) continue;
     const bool exists = files.exists(name) || files.exists(sqlite::unfinished_marker(name, files));
-    if (exists && seen.insert(resolved).second) out.push_back(name);
+    if (exists && seen.insert(*resolved).second) out.push_back(name);
   }
   return out;
 }

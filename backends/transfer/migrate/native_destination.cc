@@ -18,8 +18,6 @@ namespace keelson::migrate {
 
 namespace {
 
-using base::IoError;
-
 // The member is built under another name in the directory itself, which may be a mount. The lock on
 // its database file keeps other commands out.
 class NativeDestination final : public Destination {
@@ -38,13 +36,13 @@ class NativeDestination final : public Destination {
   absl::Status prepare() override {
     KEELSON_RETURN_IF_ERROR(check_empty());
     created_.add(database());
-    IoError error = base::make_folders(parts_.files, building_ + "/snap");
+    absl::Status error = base::make_folders(parts_.files, building_ + "/snap");
     if (error.ok()) error = lock_new_file(parts_.files, database(), file_);
-    if (error.code == EWOULDBLOCK) {
+    if (base::errno_of(error) == EWOULDBLOCK) {
       created_.keep();
       return claimed_error(folder_);
     }
-    KEELSON_RETURN_IF_ERROR(error.status());
+    KEELSON_RETURN_IF_ERROR(error);
     // A server or another command may have been faster.
     return check_empty();
   }
@@ -59,14 +57,14 @@ class NativeDestination final : public Destination {
   absl::Status write(const State& state, const ProgressFn& progress) override {
     created_.keep();
     written_ = true;
-    IoError error = discard_data();  // of a run that was killed
+    absl::Status error = discard_data();  // of a run that was killed
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
     Outgoing outgoing(*rows, own());
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
     uint64_t size = 0;
     if (error.ok()) error = write_database(outgoing, state.keys(), *file_, size);
     if (error.ok()) error = file_->sync_all();
-    if (!error.ok()) return error.status();
+    if (!error.ok()) return error;
     return native::write_seed_log(parts_.files, building_ + "/wal", plan_);
   }
 
@@ -75,14 +73,12 @@ class NativeDestination final : public Destination {
   }
 
   absl::Status finish() override {
-    IoError error;
     for (const char* folder : {"/snap", "/wal", ""}) {
-      if (error.ok()) error = parts_.files.sync_dir(building_ + folder);
+      KEELSON_RETURN_IF_ERROR(parts_.files.sync_dir(building_ + folder));
     }
-    if (error.ok()) error = parts_.files.rename(building_, folder_ + "/member");
-    if (error.ok()) file_.reset();
-    if (error.ok()) error = parts_.files.sync_dir(folder_);
-    return error.status();
+    KEELSON_RETURN_IF_ERROR(parts_.files.rename(building_, folder_ + "/member"));
+    file_.reset();
+    return parts_.files.sync_dir(folder_);
   }
 
  private:
@@ -102,32 +98,30 @@ class NativeDestination final : public Destination {
 
   absl::Status check_empty() {
     if (!parts_.files.exists(folder_)) return absl::OkStatus();
-    std::vector<std::string> names;
-    IoError error = parts_.files.list(folder_, names);
+    KEELSON_ASSIGN_OR_RETURN(std::vector<std::string> names, parts_.files.list(folder_));
     std::erase(names, native::kUnfinishedMember);
     std::erase(names, "lost+found");  // of a new file system
     std::erase_if(names,
                   [](const std::string& name) { return name.starts_with(sql::kPositionFile); });
-    if (error.ok() && !names.empty()) {
+    if (!names.empty()) {
       return absl::AlreadyExistsError(folder_ + " is not empty: it contains " + names.front());
     }
-    return error.status();
+    return absl::OkStatus();
   }
 
   // Keeps the marker and the locked file.
-  IoError discard_data() {
-    IoError error = file_->truncate(0);
+  absl::Status discard_data() {
+    KEELSON_RETURN_IF_ERROR(file_->truncate(0));
     for (const char* below : {"/wal", "/wal.tmp"}) {
       const std::string dir = building_ + below;
-      if (!error.ok() || !parts_.files.exists(dir)) continue;
-      std::vector<std::string> names;
-      error = parts_.files.list(dir, names);
+      if (!parts_.files.exists(dir)) continue;
+      KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> names, parts_.files.list(dir));
       for (const std::string& name : names) {
-        if (error.ok()) error = parts_.files.remove(dir + "/" + name);
+        KEELSON_RETURN_IF_ERROR(parts_.files.remove(dir + "/" + name));
       }
-      if (error.ok()) error = parts_.files.remove(dir);
+      KEELSON_RETURN_IF_ERROR(parts_.files.remove(dir));
     }
-    return error;
+    return absl::OkStatus();
   }
 
   const std::string folder_, building_;

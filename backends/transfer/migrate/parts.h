@@ -11,6 +11,7 @@
 #include "api/base/log.h"
 #include "api/base/metrics.h"
 #include "api/base/random.h"
+#include "api/base/status.h"
 #include "api/base/threads.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 
@@ -48,10 +49,10 @@ inline crypt::KeyManagerDeps key_manager_deps(const Parts& parts) {
 
 // A temporary file is a copy of the store, secrets included, so the operator must hear of one that
 // remains. `error` is the result of removing it.
-inline void warn_if_not_removed(const Parts& parts, const base::IoError& error) {
+inline void warn_if_not_removed(const Parts& parts, const absl::Status& error) {
   if (error.ok()) return;
   KEELSON_LOG(parts.logger, kWarn, "cannot remove a temporary file; delete it manually",
-              {"error", error.text()});
+              {"error", base::error_text(error)});
 }
 
 }  // namespace keelson::migrate

@@ -22,11 +22,11 @@ class SnapshotDestination final : public Destination {
 
   absl::Status prepare() override {
     if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
-    const base::IoError error = lock_new_file(parts_.files, part_, file_);
-    if (error.code == EWOULDBLOCK) return claimed_error(path_);
+    absl::Status error = lock_new_file(parts_.files, part_, file_);
+    if (base::errno_of(error) == EWOULDBLOCK) return claimed_error(path_);
     // Another command may have finished in the meantime.
     if (parts_.files.exists(path_)) return absl::AlreadyExistsError(path_ + " already exists");
-    return error.status();
+    return error;
   }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
@@ -37,13 +37,12 @@ class SnapshotDestination final : public Destination {
     Outgoing outgoing(*rows, std::move(own));
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
     uint64_t size = 0;
-    base::IoError error = file_->truncate(0);
-    if (error.ok()) error = write_database(outgoing, state.keys(), *file_, size);
+    KEELSON_RETURN_IF_ERROR(file_->truncate(0));
+    KEELSON_RETURN_IF_ERROR(write_database(outgoing, state.keys(), *file_, size));
     std::string digest;
-    if (error.ok()) error = digest_of(*file_, size, parts_.digests, digest);
-    if (error.ok()) error = file_->write_at(size, digest);
-    if (error.ok()) error = file_->sync_all();
-    return error.status();
+    KEELSON_RETURN_IF_ERROR(digest_of(*file_, size, parts_.digests, digest));
+    KEELSON_RETURN_IF_ERROR(file_->write_at(size, digest));
+    return file_->sync_all();
   }
 
   absl::Status read_back(State& state) override {
@@ -51,14 +50,14 @@ class SnapshotDestination final : public Destination {
   }
 
   absl::Status finish() override {
-    base::IoError error = parts_.files.rename(part_, path_);
+    absl::Status error = parts_.files.rename(part_, path_);
     const size_t slash = path_.rfind('/');
     const std::string folder = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
     if (error.ok()) {
       file_.reset();
       error = parts_.files.sync_dir(folder);
     }
-    return error.status();
+    return error;
   }
 
  private:

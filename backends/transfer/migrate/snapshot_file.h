@@ -21,7 +21,7 @@ constexpr bool has_trailer(uint64_t size) {
 }
 
 // The digest of the first `size` bytes.
-base::IoError digest_of(base::File& file, uint64_t size, base::Digests& digests, std::string& out);
+absl::Status digest_of(base::File& file, uint64_t size, base::Digests& digests, std::string& out);
 
 struct OpenSnapshot {
   std::unique_ptr<base::File> lock;  // keeps a server from opening it
@@ -33,9 +33,9 @@ absl::StatusOr<OpenSnapshot> open_snapshot(const std::string& path, bool skip_ha
                                            bool locked_by_caller, const Parts& parts);
 
 // Writes `rows` into the empty `file`, encrypted with `keys`. Not durable until synced.
-base::IoError write_database(const backends::CheckpointSource& rows,
-                             const std::shared_ptr<const crypt::Keys>& keys, base::File& file,
-                             uint64_t& size);
+absl::Status write_database(const backends::CheckpointSource& rows,
+                            const std::shared_ptr<const crypt::Keys>& keys, base::File& file,
+                            uint64_t& size);
 // Reads such a file into `state`, with the keys of `state`.
 absl::Status read_back_database(const std::string& path, bool with_trailer, const Parts& parts,
                                 State& state);

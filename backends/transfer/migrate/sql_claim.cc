@@ -50,12 +50,12 @@ absl::Status SqlClaim::acquire_file() {
   base::FileSystem& files = parts_.files;
   const bool new_file = !files.exists(to_.place);
   created_.add(base::folder_of(to_.place));
-  KEELSON_RETURN_IF_ERROR(base::make_folders(files, base::folder_of(to_.place)).status());
+  KEELSON_RETURN_IF_ERROR(base::make_folders(files, base::folder_of(to_.place)));
   marker_ = sqlite::unfinished_marker(to_.place, files);
   // A server would take an empty file for a new store.
   if (new_file) KEELSON_RETURN_IF_ERROR(create_marker());
-  std::string path;  // without symbolic links, which must stay
-  KEELSON_RETURN_IF_ERROR(files.resolve(to_.place, path).status());
+  // Without symbolic links, which must stay.
+  KEELSON_ASSIGN_OR_RETURN(const std::string path, files.resolve(to_.place));
   const bool new_lock = !files.exists(path + ".lock");
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sqlite::SqliteDatabase> database,
                            sqlite::SqliteDatabase::open({to_.place}, files, parts_.digests));
@@ -73,11 +73,11 @@ absl::Status SqlClaim::acquire_file() {
 }
 
 absl::Status SqlClaim::create_marker() {
-  std::unique_ptr<base::File> file;
-  base::IoError error = parts_.files.open(marker_, base::OpenMode::kCreateNew, 0600, file);
+  absl::Status error = parts_.files.open(marker_, base::OpenMode::kCreateNew, 0600).status();
   if (error.ok()) created_.add_existing(marker_);
-  if (error.ok() || error.code == EEXIST) error = parts_.files.sync_dir(base::folder_of(marker_));
-  return error.status();
+  if (error.ok() || base::errno_of(error) == EEXIST)
+    error = parts_.files.sync_dir(base::folder_of(marker_));
+  return error;
 }
 
 // Servers must see the marker, so it is committed, and the lock is then taken again. Another
@@ -177,8 +177,8 @@ absl::Status SqlClaim::exclude_servers() {
 
 absl::Status SqlClaim::before_commit() {
   if (marker_.empty() || !parts_.files.exists(marker_)) return absl::OkStatus();
-  KEELSON_RETURN_IF_ERROR(parts_.files.remove(marker_).status());
-  return parts_.files.sync_dir(base::folder_of(marker_)).status();
+  KEELSON_RETURN_IF_ERROR(parts_.files.remove(marker_));
+  return parts_.files.sync_dir(base::folder_of(marker_));
 }
 
 // 0 if there are no tables.

@@ -60,9 +60,10 @@ std::string read_shared_file(base::FileSystem& files, const Environment& environ
     path.replace(0, 1, home);
   }
   std::string text;
-  const base::IoError error = read_small_file(files, path, text);
+  const absl::Status error = read_small_file(files, path, text);
   if (error.ok()) return text;
-  if (error.code != ENOENT && error.code != ENOTDIR) profile.unreadable.Update(error.status());
+  if (base::errno_of(error) != ENOENT && base::errno_of(error) != ENOTDIR)
+    profile.unreadable.Update(error);
   return "";
 }
 
@@ -130,13 +131,11 @@ std::string Profile::operator[](const std::string& setting) const {
   return found == settings.end() ? "" : found->second;
 }
 
-base::IoError read_small_file(base::FileSystem& files, const std::string& path, std::string& out) {
-  std::unique_ptr<base::File> file;
-  uint64_t size = 0;
-  base::IoError error = files.open(path, base::OpenMode::kRead, 0, file);
-  if (error.ok()) error = file->size(size);
-  if (!error.ok()) return error;
-  if (size > kMaxConfigBytes) return {EFBIG, "read " + path};
+absl::Status read_small_file(base::FileSystem& files, const std::string& path, std::string& out) {
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kRead, 0));
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
+  if (size > kMaxConfigBytes) return base::io_error(EFBIG, "read " + path);
   return file->read_at(0, size, out);
 }
 

@@ -27,7 +27,7 @@ struct Profile {
 Profile read_profile(base::FileSystem& files, const Environment& environment);
 
 // A whole configuration or token file, of at most 4 MiB.
-base::IoError read_small_file(base::FileSystem& files, const std::string& path, std::string& out);
+absl::Status read_small_file(base::FileSystem& files, const std::string& path, std::string& out);
 
 // Where requests go.
 struct S3Address {

@@ -39,8 +39,9 @@ absl::StatusOr<std::string> authorization_token(const Environment& environment,
   std::string token = first_variable(environment, {"AWS_CONTAINER_AUTHORIZATION_TOKEN"});
   const std::string path = first_variable(environment, {"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"});
   if (!path.empty()) {
-    if (const base::IoError error = read_small_file(files, path, token); !error.ok()) {
-      return absl::UnauthenticatedError("cannot read the authorization token: " + error.text());
+    if (const absl::Status error = read_small_file(files, path, token); !error.ok()) {
+      return absl::UnauthenticatedError("cannot read the authorization token: " +
+                                        base::error_text(error));
     }
     token = std::string(trim(token));
     if (token.empty()) return absl::UnauthenticatedError(path + " is empty");

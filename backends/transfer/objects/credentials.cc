@@ -135,8 +135,9 @@ absl::StatusOr<TemporaryCredentials> CredentialSource::assume_role(const WebIden
     return absl::UnauthenticatedError("a web identity token needs AWS_ROLE_ARN or role_arn");
   }
   std::string file;
-  if (const base::IoError error = read_small_file(files_, identity.token_file, file); !error.ok()) {
-    return absl::UnauthenticatedError("cannot read the web identity token: " + error.text());
+  if (const absl::Status error = read_small_file(files_, identity.token_file, file); !error.ok()) {
+    return absl::UnauthenticatedError("cannot read the web identity token: " +
+                                      base::error_text(error));
   }
   const std::string token(trim(file));
   if (token.empty()) return absl::UnauthenticatedError(identity.token_file + " is empty");

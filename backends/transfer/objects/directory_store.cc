@@ -26,13 +26,13 @@ using FileKind = base::FileInfo::Kind;
 
 // NotFound is reserved for a missing object in read(), and ResourceExhausted for a full disk, which
 // a lack of descriptors or memory is not.
-absl::Status file_status(const base::IoError& error) {
-  const absl::Status status = error.status();
-  if (error.code == ENOSPC || error.code == EDQUOT) return status;
-  if (error.code == ENOENT || error.code == ESTALE || absl::IsResourceExhausted(status)) {
-    return absl::UnavailableError(error.text());
+absl::Status file_status(const absl::Status& error) {
+  const int number = base::errno_of(error);
+  if (number == ENOSPC || number == EDQUOT) return error;
+  if (number == ENOENT || number == ESTALE || absl::IsResourceExhausted(error)) {
+    return absl::UnavailableError(base::error_text(error));
   }
-  return absl::IsNotFound(status) ? absl::FailedPreconditionError(error.text()) : status;
+  return absl::IsNotFound(error) ? absl::FailedPreconditionError(base::error_text(error)) : error;
 }
 
 // NFS clients rename a removed file that is still open to .nfsXXXX. lost+found is closed to all
@@ -68,12 +68,12 @@ class DirectoryStore final : public ObjectStore {
     KEELSON_RETURN_IF_ERROR(check_path(path));
     KEELSON_RETURN_IF_ERROR(check_running());
     KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file, open_object(host_path(path)));
-    uint64_t size = 0;
-    KEELSON_RETURN_IF_ERROR(file_status(file->size(size)));
+    const absl::StatusOr<uint64_t> size = file->size();
+    KEELSON_RETURN_IF_ERROR(file_status(size.status()));
     std::string chunk;
-    for (uint64_t offset = 0; offset < size; offset += chunk.size()) {
+    for (uint64_t offset = 0; offset < *size; offset += chunk.size()) {
       KEELSON_RETURN_IF_ERROR(check_running());
-      const size_t wanted = std::min<uint64_t>(kFileChunkBytes, size - offset);
+      const size_t wanted = std::min<uint64_t>(kFileChunkBytes, *size - offset);
       KEELSON_RETURN_IF_ERROR(file_status(file->read_at(offset, wanted, chunk)));
       if (chunk.empty()) return absl::AbortedError(host_path(path) + " shrank while it was read");
       KEELSON_RETURN_IF_ERROR(take(chunk));
@@ -96,13 +96,14 @@ class DirectoryStore final : public ObjectStore {
   absl::Status remove(const std::string& path) override {
     KEELSON_RETURN_IF_ERROR(check_path(path));
     KEELSON_RETURN_IF_ERROR(check_running());
-    const base::IoError error = files_.remove(host_path(path));
-    if (error.code == ENOENT) return absl::OkStatus();
+    const absl::Status error = files_.remove(host_path(path));
+    if (base::errno_of(error) == ENOENT) return absl::OkStatus();
     KEELSON_RETURN_IF_ERROR(file_status(error));
     // Callers rely on the order of removals, also across a power failure.
-    const base::IoError synced = sync_folder_of(path);
+    const absl::Status synced = sync_folder_of(path);
     remove_empty_folders_above(path);
-    return synced.code == ENOENT || synced.code == ESTALE ? absl::OkStatus() : file_status(synced);
+    const int number = base::errno_of(synced);
+    return number == ENOENT || number == ESTALE ? absl::OkStatus() : file_status(synced);
   }
 
   absl::Status abort_stale_uploads(const std::string& folder, base::Duration age) override {
@@ -110,17 +111,16 @@ class DirectoryStore final : public ObjectStore {
     absl::Status status;
     for (const std::string& name : names) {
       const std::string path = join_path(folder, name);
-      base::FileInfo info;
+      const absl::StatusOr<base::FileInfo> info = files_.stat(host_path(path));
       // A link may lead in a circle, or to a tree of any size.
-      if (!files_.stat(host_path(path), info).ok() || info.link) continue;
+      if (!info.ok() || info->link) continue;
       const std::optional<std::chrono::seconds> started = temporary_file_time(name);
-      std::vector<std::string> inside;
-      if (info.kind == FileKind::kFile && started && clock_.wall().since_epoch - *started >= age) {
+      if (info->kind == FileKind::kFile && started && clock_.wall().since_epoch - *started >= age) {
         if (const absl::Status removed = remove(path); !absl::IsPermissionDenied(removed)) {
           status.Update(removed);
         }
-      } else if (info.kind == FileKind::kFolder && !is_hidden_file(name) &&
-                 files_.list(host_path(path), inside).ok()) {
+      } else if (info->kind == FileKind::kFolder && !is_hidden_file(name) &&
+                 files_.list(host_path(path)).ok()) {
         status.Update(abort_stale_uploads(path, age));
       }
     }
@@ -138,36 +138,36 @@ class DirectoryStore final : public ObjectStore {
   absl::StatusOr<std::vector<std::string>> names_in(const std::string& folder) {
     KEELSON_RETURN_IF_ERROR(check_folder(folder));
     KEELSON_RETURN_IF_ERROR(check_running());
-    std::vector<std::string> names;
-    const base::IoError error = files_.list(host_path(folder), names);
-    if (error.code != ENOENT) KEELSON_RETURN_IF_ERROR(file_status(error));
+    absl::StatusOr<std::vector<std::string>> listed = files_.list(host_path(folder));
+    if (base::errno_of(listed.status()) == ENOENT) return std::vector<std::string>();
+    KEELSON_RETURN_IF_ERROR(file_status(listed.status()));
+    std::vector<std::string> names = *std::move(listed);
     std::erase_if(names, [](const std::string& name) { return !check_path(name).ok(); });
     return names;
   }
 
   absl::StatusOr<std::unique_ptr<base::File>> open_object(const std::string& path) {
-    base::FileInfo info;
-    std::unique_ptr<base::File> file;
-    base::IoError error = files_.stat(path, info);
-    if (error.ok() && info.kind == FileKind::kFolder) {
+    const auto open_error = [](const absl::Status& error) {
+      return base::errno_of(error) == ENOENT ? error : file_status(error);
+    };
+    const absl::StatusOr<base::FileInfo> info = files_.stat(path);
+    if (!info.ok()) return open_error(info.status());
+    if (info->kind == FileKind::kFolder) {
       return absl::NotFoundError(path + " is a folder");
     }
     // Opening a FIFO would wait for a writer.
-    if (error.ok() && info.kind == FileKind::kOther) {
+    if (info->kind == FileKind::kOther) {
       return absl::FailedPreconditionError(path + " is not a regular file");
     }
-    if (error.ok()) error = files_.open(path, base::OpenMode::kRead, 0, file);
-    if (error.code == ENOENT) return error.status();
-    KEELSON_RETURN_IF_ERROR(file_status(error));
+    absl::StatusOr<std::unique_ptr<base::File>> file = files_.open(path, base::OpenMode::kRead, 0);
+    if (!file.ok()) return open_error(file.status());
     return file;
   }
 
   // An entry that is closed to us fails when it is read or listed itself.
   absl::Status add_entry(const std::string& path, const std::string& name, Listing& listing) {
-    base::FileInfo info;
-    switch (const base::IoError error = files_.stat(path, info); error.code) {
-      case 0:
-        break;
+    const absl::StatusOr<base::FileInfo> info = files_.stat(path);
+    switch (base::errno_of(info.status())) {
       case ENOENT:  // removed since, or a link that leads nowhere
       case ESTALE:
       case ELOOP:
@@ -181,40 +181,44 @@ class DirectoryStore final : public ObjectStore {
         listing.folders.push_back(name);
         return absl::OkStatus();
       default:
-        return file_status(error);
+        KEELSON_RETURN_IF_ERROR(file_status(info.status()));
     }
-    if (info.kind == FileKind::kFile) listing.objects.push_back({name, info.size});
-    if (info.kind != FileKind::kFolder) return absl::OkStatus();
-    std::vector<std::string> inside;
-    const base::IoError error = files_.list(path, inside);
-    const bool empty = error.ok() ? inside.empty() : error.code == ENOENT || error.code == ESTALE;
+    if (info->kind == FileKind::kFile) listing.objects.push_back({name, info->size});
+    if (info->kind != FileKind::kFolder) return absl::OkStatus();
+    const absl::StatusOr<std::vector<std::string>> inside = files_.list(path);
+    const int number = base::errno_of(inside.status());
+    const bool empty = inside.ok() ? inside->empty() : number == ENOENT || number == ESTALE;
     if (!empty) listing.folders.push_back(name);
     return absl::OkStatus();
   }
 
   // Creates a temporary file beside `path`, and its folders if they are missing.
-  base::IoError create_temporary(const std::string& path, std::string& temporary,
-                                 std::unique_ptr<base::File>& file) {
+  absl::Status create_temporary(const std::string& path, std::string& temporary,
+                                std::unique_ptr<base::File>& file) {
     const std::string folder = base::folder_of(host_path(path));
     const auto now = std::chrono::floor<std::chrono::seconds>(clock_.wall().since_epoch);
-    base::IoError error;
+    absl::Status error;
     // Another process may remove the folder while it is empty.
     for (int attempt = 0; attempt < kCreateAttempts; ++attempt) {
       temporary = join_path(folder, kTemporaryPrefix) + std::to_string(now.count()) + "-" +
                   base::hex16(next_temporary_++);
-      error = files_.open(temporary, base::OpenMode::kCreateNew, 0600, file);
-      if (error.code == EEXIST) continue;
-      if (error.code != ENOENT && error.code != ESTALE) break;
-      base::IoError made = base::make_folders(files_, folder);
-      if (!made.ok() && made.code != ENOENT) return made;
+      absl::StatusOr<std::unique_ptr<base::File>> opened =
+          files_.open(temporary, base::OpenMode::kCreateNew, 0600);
+      error = opened.status();
+      if (opened.ok()) file = *std::move(opened);
+      const int number = base::errno_of(error);
+      if (number == EEXIST) continue;
+      if (number != ENOENT && number != ESTALE) break;
+      absl::Status made = base::make_folders(files_, folder);
+      if (!made.ok() && base::errno_of(made) != ENOENT) return made;
     }
     return error;
   }
 
-  base::IoError sync_folder_of(const std::string& path) {
-    base::IoError error = files_.sync_dir(base::folder_of(host_path(path)));
+  absl::Status sync_folder_of(const std::string& path) {
+    absl::Status error = files_.sync_dir(base::folder_of(host_path(path)));
     // Some network file systems cannot sync a folder; their server makes each change durable.
-    return error.code == EINVAL ? base::IoError{} : error;
+    return base::errno_of(error) == EINVAL ? absl::OkStatus() : error;
   }
 
   void remove_empty_folders_above(std::string_view path) {
@@ -239,7 +243,7 @@ class DirectoryStore::FileUpload final : public Upload {
   ~FileUpload() override { discard(); }
 
   absl::Status start() {
-    const base::IoError error = store_.create_temporary(path_, temporary_, file_);
+    const absl::Status error = store_.create_temporary(path_, temporary_, file_);
     if (!error.ok()) temporary_.clear();
     return record(file_status(error));
   }

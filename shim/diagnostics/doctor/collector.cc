@@ -145,10 +145,8 @@ void Collector::collect_disks(Facts& facts) const {
   facts.disk_stalled = log.disk_stalled;
   for (const std::string* directory : {&options_.data_dir, &options_.wal_dir}) {
     if (directory->empty()) continue;
-    uint64_t bytes = 0;
-    const base::IoError error = deps_.runtime.files.free_bytes(*directory, bytes);
-    facts.disks.push_back({*directory, directory == &options_.data_dir, bytes});
-    if (!error.ok()) facts.disks.back().free_bytes = error.status();
+    facts.disks.push_back(
+        {*directory, directory == &options_.data_dir, deps_.runtime.files.free_bytes(*directory)});
   }
 }
 

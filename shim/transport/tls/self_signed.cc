@@ -13,6 +13,7 @@
 
 #include "api/base/check.h"
 #include "api/base/replace_file.h"
+#include "api/base/status.h"
 
 namespace keelson::transport {
 namespace {
@@ -106,14 +107,14 @@ std::string make_pair(const TlsOptions& options, const Pair& pair, int64_t now,
       PEM_write_bio_PrivateKey(key_text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) !=
           1)
     return "cannot generate a certificate";
-  base::IoError error = base::make_folders(files, options.self_signed_dir);
+  absl::Status error = base::make_folders(files, options.self_signed_dir);
   // Half of an older pair would not fit the new one, whenever the process ends.
   for (const std::string& old : {pair.cert_file, pair.key_file})
     if (error.ok() && files.exists(old)) error = files.remove(old);
   if (error.ok()) error = base::replace_file(files, pair.key_file, 0600, text_of(key_text.get()));
   if (error.ok()) error = base::replace_file(files, pair.cert_file, 0644, text_of(cert_text.get()));
   if (error.ok()) error = files.sync_dir(options.self_signed_dir);
-  return error.text();
+  return base::error_text(error);
 }
 
 void warn_of_age(const std::string& file, int64_t now, base::Logger& logger) {

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "api/base/status.h"
 #include "tests/support/memory_file.h"
 
 namespace keelson::base {
@@ -15,7 +16,7 @@ constexpr uint64_t kMiB = uint64_t{1} << 20;
 class WatchedFile : public tests::MemoryFile {
  public:
   explicit WatchedFile(std::vector<uint64_t>& sizes) : sizes_(sizes) {}
-  IoError truncate(uint64_t size) override {
+  absl::Status truncate(uint64_t size) override {
     sizes_.push_back(size);
     return MemoryFile::truncate(size);
   }
@@ -38,16 +39,30 @@ TEST(CloseInSteps, LeavesAFileThatHasAnotherName) {
   class Linked : public WatchedFile {
    public:
     using WatchedFile::WatchedFile;
-    IoError names(uint64_t& out) override {
-      out = 1;
-      return {};
-    }
+    absl::StatusOr<uint64_t> names() override { return 1; }
   };
   std::vector<uint64_t> sizes;
   auto file = std::make_unique<Linked>(sizes);
   ASSERT_TRUE(file->allocate(10 * kMiB).ok());
   close_in_steps(std::move(file));
   EXPECT_TRUE(sizes.empty());
+}
+
+TEST(FileError, KeepsAnErrnoThatItsCodeCannotTell) {
+  const absl::Status full = io_error(ENOSPC, "pwrite /a");
+  const absl::Status no_descriptors = io_error(EMFILE, "open /a");
+  EXPECT_EQ(full.message(), "pwrite /a: No space left on device");
+  EXPECT_EQ(full.code(), absl::StatusCode::kResourceExhausted);
+  EXPECT_EQ(no_descriptors.code(), full.code());
+  EXPECT_EQ(errno_of(full), ENOSPC);
+  EXPECT_EQ(errno_of(no_descriptors), EMFILE);
+  EXPECT_EQ(errno_of(absl::StatusOr<int>(full).status()), ENOSPC);
+}
+
+TEST(FileError, NoOtherStatusHasAnErrno) {
+  EXPECT_EQ(errno_of(absl::OkStatus()), 0);
+  EXPECT_EQ(errno_of(absl::ResourceExhaustedError("the quota is used up")), 0);
+  EXPECT_EQ(errno_of(with_context("checkpoint", io_error(ENOSPC, "pwrite /a"))), 0);
 }
 
 }  // namespace

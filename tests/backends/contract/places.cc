@@ -55,8 +55,7 @@ class NativePlace final : public Place {
   // By a full disk, once the segment at hand is full.
   void refuse(bool on) override {
     disk_.set_capacity(UINT64_MAX);
-    uint64_t room = 0;
-    ASSERT_TRUE(disk_.free_bytes("/", room).ok());
+    const uint64_t room = disk_.free_bytes("/").value();
     if (on) disk_.set_capacity(UINT64_MAX - room);
   }
 

@@ -82,9 +82,9 @@ class Adoption : public testing::Test {
   }
 
   void remove_log() {
-    std::vector<std::string> names;
-    if (!disk_.list(kAdoptedWal, names).ok()) return;
-    for (const std::string& name : names)
+    const absl::StatusOr<std::vector<std::string>> names = disk_.list(kAdoptedWal);
+    if (!names.ok()) return;
+    for (const std::string& name : *names)
       ASSERT_TRUE(disk_.remove(kAdoptedWal + ("/" + name)).ok());
   }
 
@@ -110,9 +110,9 @@ class Adoption : public testing::Test {
   }
 
   void write_database(const backends::CheckpointSource& source) {
-    std::unique_ptr<base::File> file;
     uint64_t size = 0;
-    ASSERT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file =
+        disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(native::write_checkpoint(source, *file, size).ok());
   }
 
@@ -133,8 +133,7 @@ class Adoption : public testing::Test {
   std::map<std::string, std::string> files() {
     std::map<std::string, std::string> out;
     for (const std::string dir : {"/data/member", "/data/member/wal", "/data/member/snap"}) {
-      std::vector<std::string> names;
-      EXPECT_TRUE(disk_.list(dir, names).ok());
+      const std::vector<std::string> names = disk_.list(dir).value();
       for (const std::string& name : names) {
         const std::string path = dir + "/" + name;
         out[path] =
@@ -240,8 +239,8 @@ TEST_F(Adoption, OneOfSeveralMayHaveADatabaseAheadOfItsLog) {
 // etcd makes its database file before it has anything to put into it.
 TEST_F(Adoption, AnEtcdThatWasKilledAtItsFirstStartIsGoneOnWith) {
   write_log({kSelf}, 0, {Term(1), MemberId(), Index(1)});
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600, file).ok());
+  std::unique_ptr<base::File> file =
+      disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
   bbolt::Layout layout;
   bbolt::BulkWriter writer(
       [&](uint64_t offset, std::string_view pages) { return file->write_at(offset, pages); });
@@ -268,8 +267,8 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
   write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
   const auto marker = [&] {
-    std::unique_ptr<base::File> reading;
-    EXPECT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kRead, 0, reading).ok());
+    std::unique_ptr<base::File> reading =
+        disk_.open(kAdoptedDatabase, base::OpenMode::kRead, 0).value();
     const auto checkpoint = native::CheckpointFile::open(std::move(reading));
     if (!checkpoint.ok()) return error_message(checkpoint);
     std::string found;
@@ -286,8 +285,8 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   bbolt::Layout layout;
   layout.pages = bytes.size() / bbolt::kPageSize;
   layout.root = layout.pages - 1;
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600, file).ok());
+  const std::unique_ptr<base::File> file =
+      disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
   ASSERT_TRUE(file->write_at(0, bytes + std::string(bbolt::kPageSize, '\0')).ok());
   ASSERT_TRUE(file->write_at(0, bbolt::head_pages(4, layout)).ok());
   EXPECT_EQ(marker(), "3");
@@ -367,7 +366,7 @@ TEST_F(Adoption, WhatTheStoreRefusesStaysAsItIs) {
   disk_.set_contents(first, bytes);
   std::unique_ptr<base::File> file;
   for (const char* name : {"/data/member/wal/1.tmp", "/data/member/snap/db.tmp.1"}) {
-    ASSERT_TRUE(disk_.open(name, base::OpenMode::kCreate, 0600, file).ok());
+    file = disk_.open(name, base::OpenMode::kCreate, 0600).value();
   }
   file.reset();
   write_database(HistorySource(history(3), roster({kSelf})));
@@ -470,12 +469,11 @@ TEST_F(Adoption, APartialCopyWithoutADatabaseFileIsRefused) {
 // Only a server of 3.6 reads these files, and only where the cluster is of that version.
 TEST_F(Adoption, ACheckpointOfAnOlderClusterHasItsSnapFile) {
   for (const std::string version : {"3.6.0", "3.7.0"}) {
-    std::vector<std::string> names;
     const std::string folder = "/" + version;
     ASSERT_TRUE(disk_.make_dir(folder, 0700).ok());
     const WithRow rows(history(4), roster({kSelf}), Bucket::kCluster, "clusterVersion", version);
     ASSERT_TRUE(native::maybe_write_snap_file(disk_, folder, rows).ok());
-    ASSERT_TRUE(disk_.list(folder, names).ok());
+    const std::vector<std::string> names = disk_.list(folder).value();
     if (version == "3.7.0") {
       EXPECT_TRUE(names.empty());
       continue;

@@ -79,8 +79,7 @@ class CatchUpTest : public NativeCluster {
   SimDisk& disk() { return members_[leader_]->disk; }
   // The leader's segments, oldest first.
   std::vector<std::string> segments() {
-    std::vector<std::string> names;
-    EXPECT_TRUE(disk().list("/data/member/wal", names).ok());
+    std::vector<std::string> names = disk().list("/data/member/wal").value();
     std::erase_if(names, [](const std::string& name) { return !name.ends_with(".wal"); });
     return names;
   }
@@ -99,8 +98,8 @@ class CatchUpTest : public NativeCluster {
         absl::Base64Escape(std::string(32, 'a')) + "}]}\n";
     for (int i = 1; i <= 3; ++i) {
       Member& member = *(members_[i] = std::make_unique<Member>(static_cast<uint64_t>(i)));
-      std::unique_ptr<base::File> file;
-      ASSERT_TRUE(member.disk.open("/enc.yaml", base::OpenMode::kCreate, 0600, file).ok());
+      std::unique_ptr<base::File> file =
+          member.disk.open("/enc.yaml", base::OpenMode::kCreate, 0600).value();
       ASSERT_TRUE(file->write_at(0, config).ok());
       member.keys = std::make_unique<crypt::KeyManager>(
           crypt::KeyManagerOptions{.file = "/enc.yaml"},
@@ -291,8 +290,7 @@ TEST_F(RetentionEnds, AtItsSizeLimit) {
 
 TEST_F(RetentionEnds, BeforeTheDiskIsFull) {
   retain();
-  uint64_t free = 0;
-  ASSERT_TRUE(disk().free_bytes("/", free).ok());
+  const uint64_t free = disk().free_bytes("/").value();
   disk().set_capacity(UINT64_MAX - free + 3 * Life::small().segment_bytes);
   EXPECT_TRUE(released());
   write(200);

@@ -99,7 +99,7 @@ TEST(CheckpointFile, ReportsCorruptionFoundDuringAWalk) {
   auto file = std::make_unique<tests::MemoryFile>();
   const tests::HistorySource source(tests::History{{1, {1, std::string(2000, 'v')}}});
   uint64_t size = 0;
-  ASSERT_OK(write_checkpoint(source, *file, size).status());
+  ASSERT_OK(write_checkpoint(source, *file, size));
   file->bytes[CheckpointFile::kHeadBytes] ^= 1;  // the page number of the leaf of bucket `key`
   const auto checkpoint = CheckpointFile::open(std::move(file));
   ASSERT_OK(checkpoint);
@@ -123,11 +123,10 @@ TEST(CheckpointOrigin, ALostMetaPageIsNotTakenForAChangeByEtcd) {
   for (const size_t end : {bbolt::kPageSize, 2 * bbolt::kPageSize}) {
     for (const size_t zeros : {bbolt::kSumSize, bbolt::kPageSize}) {
       tests::SimDisk disk(1);
-      std::unique_ptr<base::File> file;
       uint64_t size = 0;
-      ASSERT_OK(disk.open("/db", base::OpenMode::kCreate, 0600, file).status());
-      ASSERT_OK(write_checkpoint(SourceWithAuth(), *file, size).status());
-      ASSERT_OK(file->write_at(end - zeros, std::string(zeros, '\0')).status());
+      std::unique_ptr<base::File> file = disk.open("/db", base::OpenMode::kCreate, 0600).value();
+      ASSERT_OK(write_checkpoint(SourceWithAuth(), *file, size));
+      ASSERT_OK(file->write_at(end - zeros, std::string(zeros, '\0')));
       const auto checkpoint = CheckpointFile::open(std::move(file));
       ASSERT_OK(checkpoint.status());
       EXPECT_EQ(auth_enforcement_unknown(**checkpoint, disk, "/db"), zeros == bbolt::kSumSize)

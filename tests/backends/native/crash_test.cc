@@ -182,8 +182,7 @@ TEST(Crash, ADiskThatReservesNothingMoreButFailsEndsTheLog) {
 // From now on so many bytes are free.
 void leave(SimDisk& disk, uint64_t bytes) {
   disk.set_capacity(UINT64_MAX);
-  uint64_t room = 0;
-  ASSERT_TRUE(disk.free_bytes("/", room).ok());
+  const uint64_t room = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - room + bytes);
 }
 
@@ -249,8 +248,7 @@ TEST(Crash, AFailedCheckpointGivesBackItsSpace) {
   options.segment_bytes = 1 << 20;
   Life life(disk, options);
   ASSERT_OK(life.start());
-  uint64_t room = 0;
-  ASSERT_TRUE(disk.free_bytes("/", room).ok());
+  const uint64_t room = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - room + 20'000);
   uint64_t id = 0;
   auto write = [&](int entries) {

@@ -44,8 +44,7 @@ void grow(SimDisk& disk) {
 
 // The names of the log's segments.
 std::vector<std::string> segments(SimDisk& disk) {
-  std::vector<std::string> names;
-  EXPECT_TRUE(disk.list(kWal, names).ok());
+  std::vector<std::string> names = disk.list(kWal).value();
   std::erase_if(names, [](const std::string& name) { return !name.ends_with(".wal"); });
   return names;
 }
@@ -117,8 +116,8 @@ TEST(Directory, EveryStartIsANewTerm) {
 class ReadOnlyRoot : public SimDisk {
  public:
   using SimDisk::SimDisk;
-  base::IoError sync_dir(const std::string& path) override {
-    return path == "/" ? base::IoError{EINVAL, "fsync /"} : SimDisk::sync_dir(path);
+  absl::Status sync_dir(const std::string& path) override {
+    return path == "/" ? base::io_error(EINVAL, "fsync /") : SimDisk::sync_dir(path);
   }
 };
 
@@ -139,8 +138,7 @@ TEST(Directory, CheckpointsReleaseSegments) {
   EXPECT_GT(life.listener.installed(), 0u);
   EXPECT_FALSE(life.listener.gap());
   // The first segments are gone, five or more stay.
-  std::vector<std::string> names;
-  ASSERT_TRUE(disk.list(kWal, names).ok());
+  const std::vector<std::string> names = disk.list(kWal).value();
   EXPECT_FALSE(disk.exists(kFirst));
   EXPECT_GE(names.size(), 5u);
 }
@@ -152,8 +150,7 @@ TEST(Directory, StatesOfOthersThatWereNotNeededGo) {
   const std::string old = "/data/member/snap/0000000000000001.snap.db";
   const std::string coming = "/data/member/snap/00000000ffffffff.snap.db";
   for (const std::string& path : {old, coming}) {
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(disk.open(path, base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file = disk.open(path, base::OpenMode::kCreate, 0600).value();
   }
   grow(disk);
   EXPECT_FALSE(disk.exists(old));
@@ -179,9 +176,8 @@ TEST(Directory, ACopyOfASegmentUnderALaterNumberIsRefused) {
       fill(life, 12);
     }
     ASSERT_EQ(segments(disk).size(), 2u);
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(
-        disk.open(std::string(kWal) + "/" + copy, base::OpenMode::kCreate, 0600, file).ok());
+    std::unique_ptr<base::File> file =
+        disk.open(std::string(kWal) + "/" + copy, base::OpenMode::kCreate, 0600).value();
     file.reset();
     disk.set_contents(std::string(kWal) + "/" + copy, disk.contents(kFirst));
     EXPECT_THAT(error_message(restart(disk)), HasSubstr(wrong));

@@ -35,8 +35,8 @@ class LogEncryptionTest : public testing::Test {
         "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\nresources:\n"
         "- resources: [secrets]\n  providers:\n" +
         providers;
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file =
+        disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(file->write_at(0, text).ok());
   }
   static std::string key(char name) {
@@ -60,8 +60,7 @@ class LogEncryptionTest : public testing::Test {
     }
   }
   std::string log_files() {
-    std::vector<std::string> names;
-    EXPECT_TRUE(disk.list("/data/member/wal", names).ok());
+    const std::vector<std::string> names = disk.list("/data/member/wal").value();
     std::string out;
     for (const std::string& name : names) out += disk.contents("/data/member/wal/" + name);
     return out;
@@ -147,8 +146,7 @@ TEST_F(LogEncryptionTest, AFileEditedOnAFullDiskIsAppliedOnceThereIsSpace) {
   ASSERT_OK(life.start());
   life.log().stop();
   configure(key('b') + key('a'));
-  uint64_t room = 0;
-  ASSERT_TRUE(disk.free_bytes("/", room).ok());
+  const uint64_t room = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - room);
   key_manager->poll();
   ASSERT_THAT(key_manager->warning(), HasSubstr("seeds.json"));
@@ -175,8 +173,8 @@ TEST_F(LogEncryptionTest, ASnapshotIsRefusedIfTheKeysChangeDuringItsTransfer) {
   const native::Directory directory(options, parts);
   native::LogEncryption encryption(key_manager.get(), disk, directory);
   ASSERT_OK(encryption.start(false));
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk.open(directory.database(), base::OpenMode::kRead, 0, file).ok());
+  std::unique_ptr<base::File> file =
+      disk.open(directory.database(), base::OpenMode::kRead, 0).value();
   const auto checkpoint = native::CheckpointFile::open(std::move(file));
   ASSERT_OK(checkpoint);
   core::Message message;

@@ -11,11 +11,11 @@ namespace {
 
 class SlowSyncFile final : public tests::MemoryFile {
  public:
-  base::IoError sync_data() override {
+  absl::Status sync_data() override {
     clock.advance(latency);
-    return {};
+    return absl::OkStatus();
   }
-  base::IoError sync_all() override { return sync_data(); }
+  absl::Status sync_all() override { return sync_data(); }
 
   tests::ManualClock clock;
   base::Duration latency = std::chrono::milliseconds(20);

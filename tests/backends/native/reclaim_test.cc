@@ -49,8 +49,7 @@ TEST(Reclaim, SaysWhenTheDiskIsFullAndLeavesTheOldFile) {
   write(life, 1, 3);
   EXPECT_EQ(reclaim(life.log()).get(), Error::kNone);
   const std::string before = disk.contents(kDatabase);
-  uint64_t room = 0;
-  ASSERT_TRUE(disk.free_bytes("/", room).ok());
+  const uint64_t room = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - room);
   EXPECT_EQ(reclaim(life.log()).get(), Error::kNotReclaimed);
   EXPECT_EQ(disk.contents(kDatabase), before);

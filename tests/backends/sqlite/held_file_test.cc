@@ -85,18 +85,17 @@ TEST_F(HeldFiles, TheLockBesideALinkCountsToo) {
   open_filled("k.sqlite");
   session_.reset();
   std::filesystem::create_symlink(path("k.sqlite"), path("link"));
-  std::unique_ptr<base::File> theirs;
-  ASSERT_TRUE(machine_.files->open(path("link.lock"), base::OpenMode::kCreate, 0600, theirs).ok());
-  ASSERT_TRUE(theirs->lock_flock().ok());
+  std::unique_ptr<base::File> theirs =
+      machine_.files->open(path("link.lock"), base::OpenMode::kCreate, 0600).value();
+  ASSERT_TRUE(theirs->lock(base::LockKind::kFlock).ok());
   EXPECT_EQ(refused(path("link")),
             "the database " + path("link") + " is in use by another process");
   theirs.reset();
   auto ours = machine_.open(path("link"));
-  ASSERT_TRUE(machine_.files->open(path("link.lock"), base::OpenMode::kCreate, 0600, theirs).ok());
-  EXPECT_EQ(theirs->lock_flock().code, EWOULDBLOCK);
-  ASSERT_TRUE(
-      machine_.files->open(path("k.sqlite.lock"), base::OpenMode::kCreate, 0600, theirs).ok());
-  EXPECT_EQ(theirs->lock_flock().code, EWOULDBLOCK);
+  theirs = machine_.files->open(path("link.lock"), base::OpenMode::kCreate, 0600).value();
+  EXPECT_EQ(base::errno_of(theirs->lock(base::LockKind::kFlock)), EWOULDBLOCK);
+  theirs = machine_.files->open(path("k.sqlite.lock"), base::OpenMode::kCreate, 0600).value();
+  EXPECT_EQ(base::errno_of(theirs->lock(base::LockKind::kFlock)), EWOULDBLOCK);
 }
 
 TEST_F(HeldFiles, ALinkToNothingYetLeadsToTheNewFile) {

@@ -40,16 +40,16 @@ class ReserveTest : public testing::Test {
   class Disk final : public tests::SimDisk {
    public:
     Disk() : SimDisk(1) {}
-    base::IoError free_bytes(const std::string& path, uint64_t& out) override {
-      out = 0;
-      return reports_size ? SimDisk::free_bytes(path, out) : base::IoError();
+    absl::StatusOr<uint64_t> free_bytes(const std::string& path) override {
+      if (!reports_size) return 0;
+      return SimDisk::free_bytes(path);
     }
     bool reports_size = true;
   };
 
   ReserveTest() {
     disk_.set_capacity(100 * kMegabyte);
-    EXPECT_TRUE(disk_.open("/other", base::OpenMode::kCreate, 0600, other_).ok());
+    other_ = disk_.open("/other", base::OpenMode::kCreate, 0600).value();
   }
   void fill() { EXPECT_FALSE(other_->allocate(200 * kMegabyte).ok()); }
   static bool exhausted(Reserve& reserve, int64_t free_page_bytes = 0) {
@@ -101,8 +101,8 @@ TEST_F(ReserveTest, IsSpentOnlyAsFarAsAWriteNeedsIt) {
   EXPECT_FALSE(exhausted(reserve));
   const int64_t whole = reserve.room().available;
   fill();
-  std::unique_ptr<base::File> database;
-  ASSERT_TRUE(disk_.open("/db", base::OpenMode::kCreate, 0600, database).ok());
+  const std::unique_ptr<base::File> database =
+      disk_.open("/db", base::OpenMode::kCreate, 0600).value();
   reserve.spend(false, [&] { return database->allocate(10 * kMegabyte).ok(); });
   EXPECT_FALSE(exhausted(reserve, 20 * kMegabyte)) << "free pages are room too";
   EXPECT_TRUE(exhausted(reserve));

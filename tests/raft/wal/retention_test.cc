@@ -13,10 +13,10 @@ namespace {
 class WatchedDisk : public tests::SimDisk {
  public:
   using SimDisk::SimDisk;
-  base::IoError open(const std::string& path, base::OpenMode mode, uint32_t permissions,
-                     std::unique_ptr<base::File>& out) override {
+  absl::StatusOr<std::unique_ptr<base::File>> open(const std::string& path, base::OpenMode mode,
+                                                   uint32_t permissions) override {
     if (mode == base::OpenMode::kRead) opened.push_back(path);
-    return SimDisk::open(path, mode, permissions, out);
+    return SimDisk::open(path, mode, permissions);
   }
   std::vector<std::string> opened;
 };
@@ -47,8 +47,7 @@ TEST(Wal, OnATightDiskTheLastSegmentGivesBackUnusedSpace) {
   tests::SimDisk disk(1);
   disk.set_capacity(10'000);
   const auto wal = tests::new_wal(disk, {.dir = "/wal", .segment_bytes = 8192});
-  uint64_t free = 0;
-  ASSERT_TRUE(disk.free_bytes("/wal", free).ok());
+  const uint64_t free = disk.free_bytes("/wal").value();
   EXPECT_GT(free, 8192u);
   for (uint64_t i = 1; i <= 4; ++i) append_entry(*wal, i);
   Recovered recovered;

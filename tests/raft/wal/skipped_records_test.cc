@@ -23,8 +23,8 @@ void write_log(tests::SimDisk& disk, uint64_t entries) {
   const std::string data(400, 'y');
   for (uint64_t i = 1; i <= entries; ++i) {
     const core::Entry entry{Term(2), Index(i), core::EntryType::kNormal, data};
-    ASSERT_OK(wal->append({&entry, 1}, {Term(2), MemberId(7), Index(i)}).status());
-    ASSERT_OK(wal->sync().status());
+    ASSERT_OK(wal->append({&entry, 1}, {Term(2), MemberId(7), Index(i)}));
+    ASSERT_OK(wal->sync());
   }
 }
 

@@ -105,8 +105,7 @@ TEST(Wal, ReleaseKeepsTheSegmentOfTheIndexAndFive) {
   std::unique_ptr<Wal> wal = reopen(disk, options(1024));
   for (uint64_t i = 1; i <= 40; ++i) append(*wal, i, std::string(600, 'x'));
   auto segments = [&] {
-    std::vector<std::string> names;
-    EXPECT_TRUE(disk.list("/wal", names).ok());
+    const std::vector<std::string> names = disk.list("/wal").value();
     return static_cast<size_t>(std::count_if(
         names.begin(), names.end(), [](const auto& name) { return name.ends_with(".wal"); }));
   };
@@ -270,14 +269,14 @@ TEST(Wal, OnAFullDiskThePreparedSegmentIsRoomStill) {
   ASSERT_TRUE(wal->prepare_spare().ok());
   disk.set_capacity(1);
   bool used = true;
-  EXPECT_EQ(wal->reserve(4000).code, ENOSPC);
+  EXPECT_EQ(base::errno_of(wal->reserve(4000)), ENOSPC);
   EXPECT_TRUE(wal->use_spare(8192, used).ok());
   EXPECT_FALSE(used) << "as large as a segment";
   ASSERT_TRUE(wal->use_spare(4000, used).ok());
   ASSERT_TRUE(used);
   ASSERT_TRUE(wal->reserve(4000).ok());
   append(*wal, 2, std::string(3900, 'y'));
-  EXPECT_EQ(wal->reserve(5000).code, ENOSPC);
+  EXPECT_EQ(base::errno_of(wal->reserve(5000)), ENOSPC);
   ASSERT_TRUE(wal->use_spare(4000, used).ok());
   EXPECT_FALSE(used) << "there was one";
   EXPECT_EQ(all_data(disk),
@@ -291,12 +290,10 @@ TEST(Wal, ACutThatFindsNoRoomGivesBackWhatItTook) {
   ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
   std::unique_ptr<Wal> wal = reopen(disk);
   ASSERT_TRUE(wal->reserve(9000).ok());
-  uint64_t room = 0;
-  ASSERT_TRUE(disk.free_bytes("/", room).ok());
+  const uint64_t room = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - room + 5000);
   append(*wal, 1, std::string(8500, 'x'));
-  std::vector<std::string> names;
-  ASSERT_TRUE(disk.list("/wal", names).ok());
+  const std::vector<std::string> names = disk.list("/wal").value();
   EXPECT_EQ(names.size(), 1u);
   ASSERT_TRUE(wal->reserve(4000).ok());
   append(*wal, 2, std::string(3900, 'y'));
@@ -331,7 +328,7 @@ TEST(Wal, WhatAFailedSyncLostIsNotReadBack) {
 class BusyDisk : public tests::SimDisk {
  public:
   using SimDisk::SimDisk;
-  base::IoError rename(const std::string& from, const std::string& to) override {
+  absl::Status rename(const std::string& from, const std::string& to) override {
     if (auto act = std::exchange(meanwhile, nullptr)) act();
     return SimDisk::rename(from, to);
   }
@@ -348,8 +345,8 @@ TEST(Wal, ASegmentInUseIsNotPreparedAgain) {
   ASSERT_TRUE(wal->prepare_spare().ok());
   disk.set_capacity(1);
   disk.meanwhile = [&] {
-    EXPECT_EQ(wal->prepare_spare().code, ENOSPC);
-    EXPECT_EQ(wal->prepare_spare().code, ENOSPC);
+    EXPECT_EQ(base::errno_of(wal->prepare_spare()), ENOSPC);
+    EXPECT_EQ(base::errno_of(wal->prepare_spare()), ENOSPC);
   };
   bool used = false;
   ASSERT_TRUE(wal->use_spare(4000, used).ok());
@@ -376,8 +373,7 @@ TEST(Wal, ATornTailOnAFullDiskIsCutAllTheSame) {
     std::string bytes = disk.contents(kFirst);
     bytes.replace(bytes.rfind(std::string(600, 'x')) / 512 * 512, 512, 512, '\0');
     disk.set_contents(kFirst, bytes);
-    uint64_t room = 0;
-    ASSERT_TRUE(disk.free_bytes("/", room).ok());
+    const uint64_t room = disk.free_bytes("/").value();
     disk.set_capacity(UINT64_MAX - room);  // nothing is left
     wal = reopen(disk);
     ASSERT_NE(wal, nullptr);
@@ -408,7 +404,7 @@ TEST(Wal, ASecondProcessIsLockedOut) {
   ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
   std::unique_ptr<Wal> wal = reopen(disk);
   std::vector<HeldSegment> held;
-  EXPECT_EQ(Wal::lock(disk, options(), Wal::Use::kWrite, held).code, EWOULDBLOCK);
+  EXPECT_EQ(base::errno_of(Wal::lock(disk, options(), Wal::Use::kWrite, held)), EWOULDBLOCK);
 }
 
 // etcd's rule. What a first start has left that never came to its end is no log.
@@ -418,8 +414,7 @@ TEST(Wal, AFolderHoldsALogOrNone) {
   ASSERT_TRUE(Wal::exists(disk, "/wal", there).ok());
   EXPECT_FALSE(there);
   ASSERT_TRUE(disk.make_dir("/wal", 0700).ok());
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk.open("/wal/0.tmp", base::OpenMode::kCreate, 0600, file).ok());
+  std::unique_ptr<base::File> file = disk.open("/wal/0.tmp", base::OpenMode::kCreate, 0600).value();
   file.reset();
   ASSERT_TRUE(Wal::exists(disk, "/wal", there).ok());
   EXPECT_FALSE(there);
@@ -435,11 +430,11 @@ TEST(Wal, AFolderHoldsALogOrNone) {
 TEST(Wal, ABeginningThatWasCutShortIsMadeAnew) {
   tests::SimDisk disk(1);
   ASSERT_TRUE(disk.make_dir("/wal.tmp", 0700).ok());
-  std::unique_ptr<base::File> file;
   const std::string left = "/wal.tmp/0000000000000000-0000000000000000.wal";
-  ASSERT_TRUE(disk.open(left, base::OpenMode::kCreate, 0600, file).ok());
-  ASSERT_TRUE(file->lock_ofd().ok());
-  EXPECT_EQ(Wal::create(disk, options(), "meta").code, EWOULDBLOCK) << "somebody is at it";
+  std::unique_ptr<base::File> file = disk.open(left, base::OpenMode::kCreate, 0600).value();
+  ASSERT_TRUE(file->lock(base::LockKind::kOfd).ok());
+  EXPECT_EQ(base::errno_of(Wal::create(disk, options(), "meta")), EWOULDBLOCK)
+      << "somebody is at it";
   file.reset();
   ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
   EXPECT_FALSE(disk.exists("/wal.tmp"));
@@ -450,14 +445,14 @@ TEST(Wal, ABeginningThatWasCutShortIsMadeAnew) {
 class ReadOnlyDisk : public tests::SimDisk {
  public:
   using SimDisk::SimDisk;
-  base::IoError open(const std::string& path, base::OpenMode mode, uint32_t permissions,
-                     std::unique_ptr<base::File>& out) override {
+  absl::StatusOr<std::unique_ptr<base::File>> open(const std::string& path, base::OpenMode mode,
+                                                   uint32_t permissions) override {
     const bool refused = read_only && mode != base::OpenMode::kRead;
-    return refused ? base::IoError{EROFS, "open " + path}
-                   : SimDisk::open(path, mode, permissions, out);
+    if (refused) return base::io_error(EROFS, "open " + path);
+    return SimDisk::open(path, mode, permissions);
   }
-  base::IoError remove(const std::string& path) override {
-    return read_only ? base::IoError{EROFS, "remove " + path} : SimDisk::remove(path);
+  absl::Status remove(const std::string& path) override {
+    return read_only ? base::io_error(EROFS, "remove " + path) : SimDisk::remove(path);
   }
   bool read_only = false;
 };
@@ -467,8 +462,7 @@ TEST(Wal, CanBeReadWhereNothingCanBeWritten) {
   ReadOnlyDisk disk(1);
   ASSERT_TRUE(Wal::create(disk, options(), "meta").ok());
   append(*reopen(disk), 1, "one");
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(disk.open("/wal/1.tmp", base::OpenMode::kCreate, 0600, file).ok());
+  std::unique_ptr<base::File> file = disk.open("/wal/1.tmp", base::OpenMode::kCreate, 0600).value();
   file.reset();
   // A torn tail.
   std::string bytes = disk.contents(kFirst);
@@ -477,7 +471,7 @@ TEST(Wal, CanBeReadWhereNothingCanBeWritten) {
   disk.set_contents(kFirst, bytes);
   disk.read_only = true;
   std::vector<HeldSegment> held;
-  EXPECT_EQ(Wal::lock(disk, options(), Wal::Use::kWrite, held).code, EROFS);
+  EXPECT_EQ(base::errno_of(Wal::lock(disk, options(), Wal::Use::kWrite, held)), EROFS);
   held.clear();
   ASSERT_TRUE(Wal::lock(disk, options(), Wal::Use::kRead, held).ok());
   EXPECT_EQ(all_data(disk), std::vector<std::string>{"one"});

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "api/base/status.h"
 #include "tests/support/temp_folder.h"
 
 namespace keelson::os {
@@ -27,13 +28,12 @@ class PosixFileTest : public testing::Test {
 };
 
 TEST_F(PosixFileTest, WritesReadsTruncatesAllocates) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());
+  const std::unique_ptr<base::File> file =
+      files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
   ASSERT_TRUE(file->allocate(8192).ok());
   ASSERT_TRUE(file->write_at(4096, "hello").ok());
   ASSERT_TRUE(file->sync_data().ok());
-  uint64_t size = 0;
-  ASSERT_TRUE(file->size(size).ok());
+  const uint64_t size = file->size().value();
   EXPECT_EQ(size, 8192u);
   std::string out;
   ASSERT_TRUE(file->read_at(4094, 9, out).ok());
@@ -46,8 +46,8 @@ TEST_F(PosixFileTest, WritesReadsTruncatesAllocates) {
 }
 
 TEST_F(PosixFileTest, NoticesOtherHandlesAndMappings) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());
+  const std::unique_ptr<base::File> file =
+      files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
   ASSERT_TRUE(file->write_at(0, "hello").ok());
   const int reader = ::open(path("a").c_str(), O_RDONLY | O_CLOEXEC);
   ASSERT_TRUE(files_->remove(path("a")).ok());
@@ -65,8 +65,8 @@ TEST_F(PosixFileTest, NoticesOtherHandlesAndMappings) {
 }
 
 TEST_F(PosixFileTest, ReadsPastTheCacheAndKeepsNoHandle) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());
+  const std::unique_ptr<base::File> file =
+      files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
   const std::string last(4096, 'b');
   ASSERT_TRUE(file->write_at(0, std::string(4096, 'a') + last).ok());
   const base::File::OtherHandles before = file->other_handles();
@@ -77,67 +77,65 @@ TEST_F(PosixFileTest, ReadsPastTheCacheAndKeepsNoHandle) {
 }
 
 TEST_F(PosixFileTest, AFileSystemWithoutASizeIsNotFull) {
-  uint64_t free = 0;
-  ASSERT_TRUE(files_->free_bytes("/proc", free).ok());
+  const uint64_t free = files_->free_bytes("/proc").value();
   EXPECT_EQ(free, base::FileSystem::kUnlimitedBytes);
 }
 
 TEST_F(PosixFileTest, CountsNames) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreateNew, 0600, file).ok());
-  uint64_t names = 0;
-  ASSERT_TRUE(file->names(names).ok());
-  EXPECT_EQ(names, 1u);
+  const std::unique_ptr<base::File> file =
+      files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
+  EXPECT_EQ(file->names().value(), 1u);
   ASSERT_EQ(::link(path("a").c_str(), path("b").c_str()), 0);
-  ASSERT_TRUE(files_->remove(path("a")).ok() && file->names(names).ok());
-  EXPECT_EQ(names, 1u);
-  ASSERT_TRUE(files_->remove(path("b")).ok() && file->names(names).ok());
-  EXPECT_EQ(names, 0u);
+  ASSERT_TRUE(files_->remove(path("a")).ok());
+  EXPECT_EQ(file->names().value(), 1u);
+  ASSERT_TRUE(files_->remove(path("b")).ok());
+  EXPECT_EQ(file->names().value(), 0u);
 }
 
 TEST_F(PosixFileTest, CreateNewRefusesWhatIsThere) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreate, 0600, file).ok());
-  base::IoError error = files_->open(path("a"), OpenMode::kCreateNew, 0600, file);
-  EXPECT_EQ(error.code, EEXIST);
-  EXPECT_EQ(error.text(), "open " + path("a") + ": File exists");
-  EXPECT_EQ(files_->open(path("b"), OpenMode::kRead, 0, file).code, ENOENT);
+  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreate, 0600).ok());
+  const absl::Status error = files_->open(path("a"), OpenMode::kCreateNew, 0600).status();
+  EXPECT_EQ(base::errno_of(error), EEXIST);
+  EXPECT_EQ(base::error_text(error), "open " + path("a") + ": File exists");
+  EXPECT_EQ(base::errno_of(files_->open(path("b"), OpenMode::kRead, 0).status()), ENOENT);
 }
 
 TEST_F(PosixFileTest, LocksKeepASecondOpenerOut) {
   std::unique_ptr<base::File> first, second;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreate, 0600, first).ok());
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kReadWrite, 0, second).ok());
-  ASSERT_TRUE(first->lock_ofd().ok());
-  EXPECT_EQ(second->lock_ofd().code, EWOULDBLOCK);
-  ASSERT_TRUE(first->lock_flock().ok());
-  EXPECT_EQ(second->lock_flock().code, EWOULDBLOCK);
+  first = files_->open(path("a"), OpenMode::kCreate, 0600).value();
+  second = files_->open(path("a"), OpenMode::kReadWrite, 0).value();
+  ASSERT_TRUE(first->lock(base::LockKind::kOfd).ok());
+  EXPECT_EQ(base::errno_of(second->lock(base::LockKind::kOfd)), EWOULDBLOCK);
+  ASSERT_TRUE(first->lock(base::LockKind::kFlock).ok());
+  EXPECT_EQ(base::errno_of(second->lock(base::LockKind::kFlock)), EWOULDBLOCK);
   first.reset();
-  EXPECT_TRUE(second->lock_ofd().ok());
-  EXPECT_TRUE(second->lock_flock().ok());
+  EXPECT_TRUE(second->lock(base::LockKind::kOfd).ok());
+  EXPECT_TRUE(second->lock(base::LockKind::kFlock).ok());
 }
 
 TEST_F(PosixFileTest, ReadersShareALockAndABytesLockIsItsOwn) {
   std::unique_ptr<base::File> first, second;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreate, 0600, first).ok());
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kRead, 0, second).ok());
-  EXPECT_TRUE(first->lock_shared().ok() && second->lock_shared().ok());
-  EXPECT_EQ(first->lock_flock().code, EWOULDBLOCK);
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kReadWrite, 0, second).ok());
-  ASSERT_TRUE(first->lock_flock().ok());
-  EXPECT_EQ(second->lock_shared().code, EWOULDBLOCK);
-  const uint64_t far = uint64_t{1} << 62;
-  ASSERT_TRUE(first->lock_byte(far).ok());
-  EXPECT_EQ(second->lock_byte(far).code, EWOULDBLOCK);
-  EXPECT_TRUE(second->lock_byte(far + 1).ok());
+  first = files_->open(path("a"), OpenMode::kCreate, 0600).value();
+  second = files_->open(path("a"), OpenMode::kRead, 0).value();
+  EXPECT_TRUE(first->lock(base::LockKind::kSharedFlock).ok() &&
+              second->lock(base::LockKind::kSharedFlock).ok());
+  EXPECT_EQ(base::errno_of(first->lock(base::LockKind::kFlock)), EWOULDBLOCK);
+  second = files_->open(path("a"), OpenMode::kReadWrite, 0).value();
+  ASSERT_TRUE(first->lock(base::LockKind::kFlock).ok());
+  EXPECT_EQ(base::errno_of(second->lock(base::LockKind::kSharedFlock)), EWOULDBLOCK);
+  ASSERT_TRUE(first->lock(base::LockKind::kFarByte).ok());
+  EXPECT_EQ(base::errno_of(second->lock(base::LockKind::kFarByte)), EWOULDBLOCK);
+  // Every byte that a file can really have stays free.
+  const int other = ::open(path("a").c_str(), O_RDWR | O_CLOEXEC);
+  EXPECT_EQ(::lockf(other, F_TLOCK, off_t{1} << 62), 0);
+  ::close(other);
 }
 
 TEST_F(PosixFileTest, ResolvesWhatIsThereAndWhatIsNot) {
   const std::string real = std::filesystem::canonical(dir_);
   auto resolved = [&](const std::string& name) {
-    std::string out;
-    const base::IoError error = files_->resolve(name, out);
-    return error.ok() ? out : error.text();
+    const absl::StatusOr<std::string> out = files_->resolve(name);
+    return out.ok() ? *out : base::error_text(out.status());
   };
   ASSERT_TRUE(files_->make_dir(path("d"), 0700).ok());
   std::filesystem::create_symlink("d/new", path("link"));
@@ -150,41 +148,39 @@ TEST_F(PosixFileTest, ResolvesWhatIsThereAndWhatIsNot) {
   EXPECT_EQ(resolved("nothing-here"), std::filesystem::current_path().string() + "/nothing-here");
   EXPECT_EQ(resolved(path("loop")),
             "realpath " + path("loop") + ": Too many levels of symbolic links");
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("d/new"), OpenMode::kCreate, 0640, file).ok());
+  const std::unique_ptr<base::File> file =
+      files_->open(path("d/new"), OpenMode::kCreate, 0640).value();
   EXPECT_EQ(resolved(path("further")), real + "/d/new");
-  uint32_t bits = 0;
   ASSERT_TRUE(files_->set_permissions(path("d/new"), 0604).ok());
-  ASSERT_TRUE(files_->permissions(path("link"), bits).ok());
+  uint32_t bits = files_->permissions(path("link")).value();
   EXPECT_EQ(bits, 0604u);
-  EXPECT_EQ(files_->permissions(path("none"), bits).code, ENOENT);
+  EXPECT_EQ(base::errno_of(files_->permissions(path("none")).status()), ENOENT);
 }
 
 // A file that may only be read could not be locked where exclusive locks are for writers: OFD locks
 // everywhere, flock on NFS.
 TEST_F(PosixFileTest, AReaderIsKeptOutByAWriterAndKeepsItOut) {
   std::unique_ptr<base::File> reader, writer, other;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreate, 0600, writer).ok());
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kRead, 0, reader).ok());
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kRead, 0, other).ok());
-  EXPECT_TRUE(reader->lock_ofd().ok());
-  EXPECT_TRUE(other->lock_ofd().ok());
-  EXPECT_EQ(writer->lock_ofd().code, EWOULDBLOCK);
+  writer = files_->open(path("a"), OpenMode::kCreate, 0600).value();
+  reader = files_->open(path("a"), OpenMode::kRead, 0).value();
+  other = files_->open(path("a"), OpenMode::kRead, 0).value();
+  EXPECT_TRUE(reader->lock(base::LockKind::kOfd).ok());
+  EXPECT_TRUE(other->lock(base::LockKind::kOfd).ok());
+  EXPECT_EQ(base::errno_of(writer->lock(base::LockKind::kOfd)), EWOULDBLOCK);
   reader.reset();
   other.reset();
-  ASSERT_TRUE(writer->lock_ofd().ok());
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kRead, 0, reader).ok());
-  EXPECT_EQ(reader->lock_ofd().code, EWOULDBLOCK);
+  ASSERT_TRUE(writer->lock(base::LockKind::kOfd).ok());
+  reader = files_->open(path("a"), OpenMode::kRead, 0).value();
+  EXPECT_EQ(base::errno_of(reader->lock(base::LockKind::kOfd)), EWOULDBLOCK);
 }
 
 TEST_F(PosixFileTest, WhatIsToBeLockedIsOpenedToBeWrittenIfItMayBe) {
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("a"), OpenMode::kCreate, 0600, file).ok());
-  ASSERT_TRUE(base::open_to_lock(*files_, path("a"), file).ok());
+  std::unique_ptr<base::File> file = files_->open(path("a"), OpenMode::kCreate, 0600).value();
+  file = base::open_to_lock(*files_, path("a")).value();
   EXPECT_TRUE(file->write_at(0, "w").ok());
-  EXPECT_EQ(base::open_to_lock(*files_, path("b"), file).code, ENOENT);
+  EXPECT_EQ(base::errno_of(base::open_to_lock(*files_, path("b")).status()), ENOENT);
   // A file that nobody may write, whoever runs this test.
-  ASSERT_TRUE(base::open_to_lock(*files_, "/proc/version", file).ok());
+  file = base::open_to_lock(*files_, "/proc/version").value();
   EXPECT_FALSE(file->write_at(0, "w").ok());
 }
 
@@ -192,9 +188,8 @@ TEST_F(PosixFileTest, MakesFoldersWithAllAboveThem) {
   EXPECT_TRUE(base::make_folders(*files_, path("a//b/c/")).ok());
   EXPECT_TRUE(base::make_folders(*files_, path("a/b/c")).ok());
   EXPECT_TRUE(std::filesystem::is_directory(path("a/b/c")));
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("f"), OpenMode::kCreate, 0600, file).ok());
-  EXPECT_EQ(base::make_folders(*files_, path("f/g")).code, ENOTDIR);
+  const std::unique_ptr<base::File> file = files_->open(path("f"), OpenMode::kCreate, 0600).value();
+  EXPECT_EQ(base::errno_of(base::make_folders(*files_, path("f/g"))), ENOTDIR);
   for (const auto& [whole, above] :
        {std::pair("/a/b", "/a"), std::pair("/a//b//", "/a"), std::pair("a", "."),
         std::pair("a/b", "a"), std::pair("/a", "/"), std::pair("/", "/")}) {
@@ -205,21 +200,18 @@ TEST_F(PosixFileTest, MakesFoldersWithAllAboveThem) {
 TEST_F(PosixFileTest, Folders) {
   ASSERT_TRUE(files_->make_dir(path("d"), 0700).ok());
   EXPECT_TRUE(files_->make_dir(path("d"), 0700).ok());
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(files_->open(path("d/z"), OpenMode::kCreate, 0600, file).ok());
-  ASSERT_TRUE(files_->open(path("d/a"), OpenMode::kCreate, 0600, file).ok());
+  std::unique_ptr<base::File> file = files_->open(path("d/z"), OpenMode::kCreate, 0600).value();
+  file = files_->open(path("d/a"), OpenMode::kCreate, 0600).value();
   ASSERT_TRUE(files_->rename(path("d/a"), path("d/b")).ok());
-  std::vector<std::string> names;
-  ASSERT_TRUE(files_->list(path("d"), names).ok());
+  const std::vector<std::string> names = files_->list(path("d")).value();
   EXPECT_EQ(names, (std::vector<std::string>{"b", "z"}));
   EXPECT_FALSE(files_->remove(path("d")).ok());
   ASSERT_TRUE(files_->remove(path("d/b")).ok());
   ASSERT_TRUE(files_->remove(path("d/z")).ok());
   ASSERT_TRUE(files_->remove(path("d")).ok());
   EXPECT_FALSE(files_->exists(path("d")));
-  EXPECT_EQ(files_->make_dir(path("no/such"), 0700).code, ENOENT);
-  uint64_t free_bytes = 0;
-  ASSERT_TRUE(files_->free_bytes(dir_, free_bytes).ok());
+  EXPECT_EQ(base::errno_of(files_->make_dir(path("no/such"), 0700)), ENOENT);
+  const uint64_t free_bytes = files_->free_bytes(dir_).value();
   EXPECT_GT(free_bytes, 0u);
 }
 

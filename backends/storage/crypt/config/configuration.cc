@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "api/base/status.h"
+
 namespace keelson::crypt {
 namespace {
 
@@ -56,10 +58,9 @@ const PrefixEntry* Configuration::find(std::string_view key) const {
 }
 
 absl::Status read_configuration_file(base::FileSystem& files, const std::string& path, Wiped& out) {
-  std::unique_ptr<base::File> file;
-  base::IoError error = files.open(path, base::OpenMode::kRead, 0, file);
-  if (error.ok()) error = file->read_at(0, kMaxFileBytes + 1, out.text);
-  if (!error.ok()) return error.status();
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files.open(path, base::OpenMode::kRead, 0));
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, kMaxFileBytes + 1, out.text));
   if (out.text.size() > kMaxFileBytes)
     return absl::InvalidArgumentError("the file exceeds the limit of 1 MiB");
   return absl::OkStatus();

@@ -6,12 +6,12 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
+#include "api/base/status.h"
 #include "backends/storage/crypt/envelope/ciphers.h"
 
 namespace keelson::crypt {
 
 namespace {
-using base::IoError;
 
 constexpr size_t kChunkBytes = size_t{64} << 10;
 constexpr size_t kEncryptedChunkBytes = kChunkBytes + kGcmNonceBytes + kTagBytes;
@@ -26,11 +26,11 @@ std::string chunk_context(uint64_t index) {
 EncryptedTempFile::EncryptedTempFile(std::unique_ptr<base::File> file)
     : file_(std::move(file)), key_(Secret::random(32)) {}
 
-IoError EncryptedTempFile::unsupported() {
-  return {ENOTSUP, "resize an encrypted temporary file"};
+absl::Status EncryptedTempFile::unsupported() {
+  return base::io_error(ENOTSUP, "resize an encrypted temporary file");
 }
 
-IoError EncryptedTempFile::write_at(uint64_t offset, std::string_view bytes) {
+absl::Status EncryptedTempFile::write_at(uint64_t offset, std::string_view bytes) {
   KEELSON_CHECK(offset == size_, "an encrypted temporary file is written sequentially");
   while (!bytes.empty()) {
     const size_t count = std::min(bytes.size(), kChunkBytes - chunk_.size());
@@ -38,12 +38,12 @@ IoError EncryptedTempFile::write_at(uint64_t offset, std::string_view bytes) {
     bytes.remove_prefix(count);
     size_ += count;
     if (chunk_.size() < kChunkBytes) continue;
-    if (IoError error = flush(); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(flush());
   }
-  return {};
+  return absl::OkStatus();
 }
 
-IoError EncryptedTempFile::flush() {
+absl::Status EncryptedTempFile::flush() {
   const uint64_t index = (size_ - chunk_.size()) / kChunkBytes;
   std::string ciphertext;
   seal_gcm(key_.view(), chunk_context(index), chunk_, ciphertext);
@@ -52,42 +52,39 @@ IoError EncryptedTempFile::flush() {
   return file_->write_at(index * kEncryptedChunkBytes, ciphertext);
 }
 
-IoError EncryptedTempFile::finish() {
-  return chunk_.empty() ? IoError{} : flush();
+absl::Status EncryptedTempFile::finish() {
+  return chunk_.empty() ? absl::OkStatus() : flush();
 }
 
-IoError EncryptedTempFile::load(uint64_t index) {
-  if (index == loaded_) return {};
+absl::Status EncryptedTempFile::load(uint64_t index) {
+  if (index == loaded_) return absl::OkStatus();
   if (index < hole_bytes_.size() && hole_bytes_[index] == kChunkBytes) {
     chunk_.assign(kChunkBytes, '\0');
     loaded_ = index;
-    return {};
+    return absl::OkStatus();
   }
   std::string ciphertext;
-  if (IoError error =
-          file_->read_at(index * kEncryptedChunkBytes, kEncryptedChunkBytes, ciphertext);
-      !error.ok()) {
-    return error;
-  }
+  KEELSON_RETURN_IF_ERROR(
+      file_->read_at(index * kEncryptedChunkBytes, kEncryptedChunkBytes, ciphertext));
   loaded_ = UINT64_MAX;
   if (!open_gcm(key_.view(), chunk_context(index), ciphertext, chunk_)) {
-    return {EIO, "an encrypted temporary file is corrupt"};
+    return base::io_error(EIO, "an encrypted temporary file is corrupt");
   }
   loaded_ = index;
-  return {};
+  return absl::OkStatus();
 }
 
-IoError EncryptedTempFile::read_at(uint64_t offset, size_t size, std::string& out) {
+absl::Status EncryptedTempFile::read_at(uint64_t offset, size_t size, std::string& out) {
   out.clear();
   const uint64_t end = std::min(size_, offset + size);
   while (offset < end) {
-    if (IoError error = load(offset / kChunkBytes); !error.ok()) return error;
+    KEELSON_RETURN_IF_ERROR(load(offset / kChunkBytes));
     const size_t from = offset % kChunkBytes;
     const size_t count = std::min<uint64_t>(end - offset, kChunkBytes - from);
     out.append(chunk_, from, count);
     offset += count;
   }
-  return {};
+  return absl::OkStatus();
 }
 
 void EncryptedTempFile::punch_hole(uint64_t offset, uint64_t size) {
@@ -101,11 +98,6 @@ void EncryptedTempFile::punch_hole(uint64_t offset, uint64_t size) {
     const uint64_t first = index > 0 && hole_bytes_[index - 1] == kChunkBytes ? index - 1 : index;
     file_->punch_hole(first * kEncryptedChunkBytes, (index + 1 - first) * kEncryptedChunkBytes);
   }
-}
-
-IoError EncryptedTempFile::size(uint64_t& out) {
-  out = size_;
-  return {};
 }
 
 }  // namespace keelson::crypt

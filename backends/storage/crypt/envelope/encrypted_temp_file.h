@@ -21,25 +21,25 @@ class EncryptedTempFile final : public base::File {
   ~EncryptedTempFile() override { wipe(chunk_); }
 
   // Appends. REQUIRES: offset == size().
-  base::IoError write_at(uint64_t offset, std::string_view bytes) override;
+  absl::Status write_at(uint64_t offset, std::string_view bytes) override;
   // Writes the last chunk. Call it after the last write and before the first read.
-  base::IoError finish();
-  base::IoError read_at(uint64_t offset, size_t size, std::string& out) override;
-  base::IoError size(uint64_t& out) override;
+  absl::Status finish();
+  absl::Status read_at(uint64_t offset, size_t size, std::string& out) override;
+  absl::StatusOr<uint64_t> size() override { return size_; }
   // A chunk that is covered by holes reads as zeros. REQUIRES: after finish(); no byte twice.
   void punch_hole(uint64_t offset, uint64_t size) override;
 
-  base::IoError sync_data() override { return file_->sync_data(); }
-  base::IoError sync_all() override { return file_->sync_all(); }
-  base::IoError truncate(uint64_t) override { return unsupported(); }
-  base::IoError allocate(uint64_t) override { return unsupported(); }
-  base::IoError lock_ofd() override { return file_->lock_ofd(); }
-  base::IoError lock_flock() override { return file_->lock_flock(); }
+  absl::Status sync_data() override { return file_->sync_data(); }
+  absl::Status sync_all() override { return file_->sync_all(); }
+  absl::Status truncate(uint64_t) override { return unsupported(); }
+  absl::Status allocate(uint64_t) override { return unsupported(); }
+  absl::StatusOr<uint64_t> names() override { return file_->names(); }
+  absl::Status lock(base::LockKind kind) override { return file_->lock(kind); }
 
  private:
-  static base::IoError unsupported();
-  base::IoError flush();
-  base::IoError load(uint64_t index);
+  static absl::Status unsupported();
+  absl::Status flush();
+  absl::Status load(uint64_t index);
 
   const std::unique_ptr<base::File> file_;
   const Secret key_;

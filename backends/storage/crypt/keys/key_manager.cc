@@ -313,8 +313,8 @@ void KeyManager::release_vacant_prefixes() {
 
 void KeyManager::warn_if_world_readable() {
   constexpr uint32_t kOthersRead = 04;
-  uint32_t bits = 0;
-  if (!deps_.files.permissions(options_.file, bits).ok() || (bits & kOthersRead) == 0) return;
+  const absl::StatusOr<uint32_t> bits = deps_.files.permissions(options_.file);
+  if (!bits.ok() || (*bits & kOthersRead) == 0) return;
   KEELSON_LOG(deps_.logger, kWarn,
               "the encryption configuration is world-readable, which exposes its keys; restrict "
               "its permissions",

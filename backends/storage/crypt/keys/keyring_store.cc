@@ -5,7 +5,6 @@
 
 namespace keelson::crypt {
 
-using base::IoError;
 using base::OpenMode;
 
 absl::StatusOr<Keyring> MemoryKeyringStore::read() {
@@ -42,23 +41,20 @@ absl::StatusOr<Keyring> KeyringFile::read() {
 absl::Status KeyringFile::load(Keyring& out) {
   out = {};
   if (!files_.exists(path_)) return read_initial(out);
-  std::unique_ptr<base::File> file;
-  uint64_t size = 0;
   std::string text;
-  IoError error = files_.open(path_, OpenMode::kRead, 0, file);
-  if (error.ok()) error = file->size(size);
-  if (error.ok()) error = file->read_at(0, size, text);
-  if (!error.ok()) return error.status();
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
+                           files_.open(path_, OpenMode::kRead, 0));
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, size, text));
   if (decode(text, out)) return absl::OkStatus();
   return absl::DataLossError("keyring " + path_ + " is corrupt, or was written by a newer release");
 }
 
 absl::Status KeyringFile::write(const Keyring& keyring) {
-  IoError error = base::replace_file(files_, path_, 0600, encode(keyring));
-  if (!error.ok()) return error.status();
-  error = files_.sync_dir(base::folder_of(path_));
+  KEELSON_RETURN_IF_ERROR(base::replace_file(files_, path_, 0600, encode(keyring)));
+  absl::Status error = files_.sync_dir(base::folder_of(path_));
   unsynced_ = !error.ok();
-  return error.status();
+  return error;
 }
 
 }  // namespace keelson::crypt

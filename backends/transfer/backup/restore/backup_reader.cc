@@ -23,15 +23,17 @@ absl::StatusOr<std::shared_ptr<native::CheckpointFile>> BackupReader::fetch_full
   const std::string path = name.snapshot_path(timeline);
   if (kept_snapshot_ != nullptr && kept_path_ == path) return kept_snapshot_;
   kept_snapshot_.reset();
-  const auto temp_error = [](const base::IoError& error) {
+  const auto temp_error = [](const absl::Status& error) {
     if (error.ok()) return absl::OkStatus();
-    return absl::FailedPreconditionError("cannot keep a temporary copy of the snapshot: " +
-                                         error.text() + "; set TMPDIR to another directory");
+    return absl::FailedPreconditionError(
+        "cannot keep a temporary copy of the snapshot: " + base::error_text(error) +
+        "; set TMPDIR to another directory");
   };
   const std::string temp = options_.temp_dir + "/keelson-" + base::hex16(parts_.random.next());
-  std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(
-      temp_error(parts_.files.open(temp, base::OpenMode::kCreateNew, 0600, file)));
+  absl::StatusOr<std::unique_ptr<base::File>> created =
+      parts_.files.open(temp, base::OpenMode::kCreateNew, 0600);
+  KEELSON_RETURN_IF_ERROR(temp_error(created.status()));
+  std::unique_ptr<base::File> file = *std::move(created);
   migrate::warn_if_not_removed(parts_, parts_.files.remove(temp));
   const std::string what =
       "downloading the full backup of revision " + std::to_string(name.revision);

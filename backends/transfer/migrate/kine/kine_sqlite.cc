@@ -109,15 +109,14 @@ class SqliteKineTable final : public KineTable {
 // SQLite itself would create the file readable by all users.
 absl::Status create_private_file(const std::string& path, const Parts& parts) {
   std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(sqlite::open_or_make(path, parts.files, file).status());
+  KEELSON_RETURN_IF_ERROR(sqlite::open_or_make(path, parts.files, file));
   return sqlite::refuse_names(path, *file);
 }
 
 // kine's latest writes are in the WAL next to the path that kine opened. A file that is in use but
 // has no WAL here was opened under another path.
 absl::Status check_wal_visible(const std::string& path, const Parts& parts) {
-  std::string resolved;
-  KEELSON_RETURN_IF_ERROR(parts.files.resolve(path, resolved).status());
+  KEELSON_ASSIGN_OR_RETURN(const std::string resolved, parts.files.resolve(path));
   if (parts.files.exists(resolved + "-wal") ||
       !is_busy(SqliteKineTable(path, KineUse::kRead, parts.digests).connect())) {
     return absl::OkStatus();

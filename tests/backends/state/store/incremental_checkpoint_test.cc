@@ -228,9 +228,9 @@ TEST(IncrementalCheckpoint, WritesTheFileAgainIfItWasTruncatedOrOverwritten) {
         member.propose(put_command(key, ""));  // an empty value is never evicted
         member.pass(std::chrono::minutes(1));
       }
-      std::unique_ptr<base::File> file;
-      ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
-      ASSERT_OK((truncates ? file->truncate(2 * 4096) : file->write_at(0, older)).status());
+      const std::unique_ptr<base::File> file =
+          disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0).value();
+      ASSERT_OK((truncates ? file->truncate(2 * 4096) : file->write_at(0, older)));
       member.propose(put_command("d", ""));
       member.pass(std::chrono::minutes(1));
       EXPECT_EQ(member.metric("keelson_database_rewrites_total"), 2);
@@ -247,10 +247,10 @@ TEST(IncrementalCheckpoint, WritesTheFileAgainIfACopyTookItsPlace) {
     NativeMember member(disk);
     ASSERT_OK(member.start());
     run_script(member, 4);
-    ASSERT_OK(disk.rename(NativeMember::kDatabase, "/data/member/snap/moved").status());
-    std::unique_ptr<base::File> copy;
-    ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kCreate, 0600, copy).status());
-    ASSERT_OK(copy->write_at(0, disk.contents("/data/member/snap/moved")).status());
+    ASSERT_OK(disk.rename(NativeMember::kDatabase, "/data/member/snap/moved"));
+    const std::unique_ptr<base::File> copy =
+        disk.open(NativeMember::kDatabase, base::OpenMode::kCreate, 0600).value();
+    ASSERT_OK(copy->write_at(0, disk.contents("/data/member/snap/moved")));
     run_script(member, 6);
   }
   NativeMember member(disk);

@@ -142,11 +142,11 @@ inline model::Command compaction_at(Revision revision) {
 inline void damage(tests::SimDisk& disk, std::string_view text) {
   const std::string bytes = disk.contents(NativeMember::kDatabase);
   ASSERT_NE(bytes.find(text), std::string::npos);
-  std::unique_ptr<base::File> file;
-  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0, file).status());
+  const std::unique_ptr<base::File> file =
+      disk.open(NativeMember::kDatabase, base::OpenMode::kReadWrite, 0).value();
   for (size_t at = 0; (at = bytes.find(text, at)) != std::string::npos; ++at)
-    ASSERT_OK(file->write_at(at, "#").status());
-  ASSERT_OK(file->sync_data().status());
+    ASSERT_OK(file->write_at(at, "#"));
+  ASSERT_OK(file->sync_data());
 }
 
 }  // namespace keelson::store

@@ -129,17 +129,17 @@ TEST_F(PageReuse, ASlowCopyIsConsistent) {
     update(-1, 10, 100, 1000, 5000);
     if (i % 5 == 0) compact();
   }
-  std::unique_ptr<base::File> reader;
-  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0, reader).status());
+  const std::unique_ptr<base::File> reader =
+      disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0).value();
   std::string copy, piece;
   for (int i = 0; i < 60; ++i) {
-    ASSERT_OK(reader->read_at(copy.size(), 8192, piece).status());
+    ASSERT_OK(reader->read_at(copy.size(), 8192, piece));
     copy += piece;
     update(-1, 10, 100, 1000, 5000);
     if (i % 5 == 0) compact();
     if (i == 10) start();
   }
-  ASSERT_OK(reader->read_at(copy.size(), SIZE_MAX, piece).status());
+  ASSERT_OK(reader->read_at(copy.size(), SIZE_MAX, piece));
   EXPECT_OK(check_copy(copy + piece));
   member->pass(std::chrono::seconds(3));
   EXPECT_LT(file_size(), 3 * peak + 2 * static_cast<int64_t>(kSlack))
@@ -151,11 +151,10 @@ TEST_F(PageReuse, ASlowCopyIsConsistent) {
 TEST_F(PageReuse, NoReaderStopsTheStore) {
   start();
   for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);
-  uint64_t free = 0;
-  ASSERT_OK(disk.free_bytes("/", free).status());
+  const uint64_t free = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - free + 2'000'000);
-  std::unique_ptr<base::File> reader;
-  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0, reader).status());
+  std::unique_ptr<base::File> reader =
+      disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0).value();
   for (int i = 0; i < 400; ++i) {
     ASSERT_EQ(update(i * 2, 2, 400, 10'000, 10'000), Error::kNone) << i;
     if (i % 5 == 0) compact();
@@ -172,18 +171,17 @@ TEST_F(PageReuse, NoReaderStopsTheStore) {
 TEST_F(PageReuse, AReplacedFileStaysWholeUntilItsSpaceIsNeeded) {
   start();
   for (int i = 0; i < 100; ++i) update(i * 10, 10, 1000, 10'000, 10'000);
-  std::unique_ptr<base::File> reader;
-  ASSERT_OK(disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0, reader).status());
+  const std::unique_ptr<base::File> reader =
+      disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0).value();
   ASSERT_EQ(member->defragment(), Error::kNone);
   member->pass(std::chrono::minutes(1));
   std::string copy;
-  ASSERT_OK(reader->read_at(0, SIZE_MAX, copy).status());
+  ASSERT_OK(reader->read_at(0, SIZE_MAX, copy));
   EXPECT_OK(check_copy(copy));
-  uint64_t free = 0;
-  ASSERT_OK(disk.free_bytes("/", free).status());
+  const uint64_t free = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - free + 200'000);
   member->pass(std::chrono::seconds(1));
-  ASSERT_OK(reader->read_at(0, SIZE_MAX, copy).status());
+  ASSERT_OK(reader->read_at(0, SIZE_MAX, copy));
   EXPECT_EQ(check_copy(copy).code(), absl::StatusCode::kDataLoss);
 }
 
@@ -218,8 +216,7 @@ TEST_F(PageReuse, UnsavedRowsThatDoNotFitCanBeDeleted) {
   ASSERT_EQ(update(0, 2, 400, 10'000, 10'000), Error::kNone);
   member.reset();
   disk.set_contents(NativeMember::kDatabase, saved);
-  uint64_t free = 0;
-  ASSERT_OK(disk.free_bytes("/", free).status());
+  const uint64_t free = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - free + 200'000);
   start();
   member->pass(std::chrono::seconds(10));
@@ -271,8 +268,7 @@ TEST_F(PageReuse, DefragmentsInPlaceWhenACopyDoesNotFit) {
   const std::string deleted = values["k7"].substr(0, 20);
   for (int i = 0; i < 4; ++i) update(i * 10, 10, 400, 10, 10);
   compact();
-  uint64_t free = 0;
-  ASSERT_OK(disk.free_bytes("/", free).status());
+  const uint64_t free = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - free + (1 << 20));
   ASSERT_NE(file().find(deleted), std::string::npos);
   EXPECT_EQ(member->defragment(), Error::kNone);
@@ -286,8 +282,7 @@ TEST_F(PageReuse, GoesOnAfterAReadErrorOnADiskWithoutRoomForACopy) {
   start();
   for (int i = 0; i < 40; ++i) update(i * 10, 10, 400, 10'000, 10'000);
   for (int i = 0; i < 200; ++i) update(2 * i, 1, 400, 10, 10);
-  uint64_t free = 0;
-  ASSERT_OK(disk.free_bytes("/", free).status());
+  const uint64_t free = disk.free_bytes("/").value();
   disk.set_capacity(UINT64_MAX - free + (1 << 20));
   disk.fail_reads(3);
   compact();

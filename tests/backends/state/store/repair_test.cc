@@ -112,7 +112,7 @@ TEST(Repair, AtTheStartWhateverIsLeftOfTheFile) {
       if (how == "the meta pages")
         disk.set_contents(NativeMember::kDatabase, std::string(9000, 'x'));
       if (how == "everything") {
-        ASSERT_OK(disk.remove(NativeMember::kDatabase).status());
+        ASSERT_OK(disk.remove(NativeMember::kDatabase));
       }
       if (behind) {
         ASSERT_TRUE(trio.put("meanwhile", "value"));

@@ -41,8 +41,7 @@ void zero_newest(tests::SimDisk& disk, bool root) {
 std::map<std::string, std::string> files_of(tests::SimDisk& disk) {
   std::map<std::string, std::string> out;
   for (const std::string folder : {"/data/member/wal/", "/data/member/snap/"}) {
-    std::vector<std::string> names;
-    EXPECT_OK(disk.list(folder, names).status());
+    const std::vector<std::string> names = disk.list(folder).value();
     for (const std::string& name : names) out[folder + name] = disk.contents(folder + name);
   }
   return out;
@@ -101,8 +100,7 @@ constexpr Harm kHarms[] = {
      [](Past& past) { zero(past.disk, kDatabase, 0, 2 * kPage); }},
     {"an empty file", Needs::kWholeWalOrPeer,
      [](Past& past) { past.disk.set_contents(kDatabase, ""); }},
-    {"no file", Needs::kWholeWalOrPeer,
-     [](Past& past) { ASSERT_OK(past.disk.remove(kDatabase).status()); }},
+    {"no file", Needs::kWholeWalOrPeer, [](Past& past) { ASSERT_OK(past.disk.remove(kDatabase)); }},
     {"a torn checkpoint and a WAL that has lost its end", Needs::kOperator,
      [](Past& past) {
        zero_newest(past.disk, true);

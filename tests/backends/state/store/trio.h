@@ -98,8 +98,7 @@ class Trio {
     }
   }
   void leave_room(int i, uint64_t bytes) {
-    uint64_t free = 0;
-    EXPECT_OK(disks[i].free_bytes("/", free).status());
+    const uint64_t free = disks[i].free_bytes("/").value();
     disks[i].set_capacity(UINT64_MAX - free + bytes);
   }
 

@@ -36,7 +36,7 @@ Layout add(const Database& database, BulkWriter writer) {
 void write(const Database& database, tests::MemoryFile& file) {
   file.bytes = std::string(2 * kPageSize, '\0');
   const Layout layout =
-      add(database, BulkWriter([&](uint64_t offset, std::string_view pages) -> base::IoError {
+      add(database, BulkWriter([&](uint64_t offset, std::string_view pages) -> absl::Status {
             EXPECT_EQ(offset, file.bytes.size()) << "pages come in their order";
             return file.write_at(offset, pages);
           }));
@@ -133,8 +133,7 @@ TEST(Bbolt, NoBranchHasOneChild) {
     tests::MemoryFile file;
     write(database, file);
     std::string bytes;
-    uint64_t size = 0;
-    ASSERT_TRUE(file.size(size).ok());
+    const uint64_t size = file.size().value();
     ASSERT_TRUE(file.read_at(0, size, bytes).ok());
     for (size_t at = 0, pages = 1; at < size; at += pages * kPageSize) {
       const uint16_t flags = base::load_le16(bytes.data() + at + 8);

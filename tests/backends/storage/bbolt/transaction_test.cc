@@ -38,8 +38,8 @@ class TransactionTest : public testing::Test {
       places[std::string(key)] = {offset, size};
     });
     fill(transaction);
-    EXPECT_OK(transaction.prepare().status());
-    EXPECT_OK(transaction.commit(1).status());
+    EXPECT_OK(transaction.prepare());
+    EXPECT_OK(transaction.commit(1));
     return state.free.end() - state.free.count() - before;
   }
   uint64_t append(size_t rows, size_t value_bytes) {
@@ -49,11 +49,11 @@ class TransactionTest : public testing::Test {
       for (size_t i = 0; i < rows; ++i) {
         const std::string key = numbered(next_key++, key_bytes);
         keys[key] = key.substr(0, 8) + std::string(value_bytes, 'v');
-        EXPECT_OK(transaction.add(key, keys[key]).status());
+        EXPECT_OK(transaction.add(key, keys[key]));
       }
       transaction.end_bucket();
       transaction.begin_bucket("lease");
-      for (const auto& [key, value] : leases) EXPECT_OK(transaction.add(key, value).status());
+      for (const auto& [key, value] : leases) EXPECT_OK(transaction.add(key, value));
       transaction.end_bucket();
     });
   }
@@ -71,7 +71,7 @@ class TransactionTest : public testing::Test {
         auto row = keys.find(leaves[i].first_key);
         for (uint32_t n = 0; kind != 2 && n < leaves[i].elements; ++n) {
           const bool stays = kind == 1 && random() % 2 == 0;
-          if (stays) transaction.add(row->first, row->second).status().IgnoreError();
+          if (stays) transaction.add(row->first, row->second).IgnoreError();
           row = stays ? std::next(row) : keys.erase(row);
         }
       }
@@ -156,7 +156,7 @@ TEST_F(TransactionTest, RandomChangesReadBackAndReuseOnlyFreePages) {
     if (random() % 20 == 0) thin(random);
     if (round > 10 && random() % 50 == 0) {
       state = load().value();
-      ASSERT_OK(mirror_meta_page(file, state).status());
+      ASSERT_OK(mirror_meta_page(file, state));
     }
     if (round >= 10 && round % 13 != 0) continue;
     expect_whole();

@@ -34,8 +34,8 @@ class KeyManagerTest : public testing::Test {
     EXPECT_TRUE(disk.make_dir("/data", 0700).ok());
   }
   void write(const std::string& text) {
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file =
+        disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(file->write_at(0, text).ok());
   }
   std::unique_ptr<KeyManager> key_manager(const std::string& file = "/etc/enc.yaml") {

@@ -42,8 +42,8 @@ class KmsTest : public testing::Test {
         "- resources: [configmaps]\n  providers:\n" +
         std::string(kLocal) + "- resources: [secrets]\n  providers:\n";
     for (std::string_view each : providers) text += each;
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file =
+        disk.open("/etc/enc.yaml", base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(file->write_at(0, text).ok());
   }
   std::unique_ptr<KeyManager> key_manager() {

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <thread>
 
+#include "api/base/status.h"
 #include "backends/storage/values/spill_writer.h"
 #include "shim/os/system.h"
 #include "tests/backends/state/engine/engine_support.h"
@@ -30,13 +31,14 @@ class WatchedDisk final : public tests::SimDisk {
  public:
   WatchedDisk() : SimDisk(1) {}
 
-  base::IoError open(const std::string& path, base::OpenMode mode, uint32_t permissions,
-                     std::unique_ptr<base::File>& out) override {
+  absl::StatusOr<std::unique_ptr<base::File>> open(const std::string& path, base::OpenMode mode,
+                                                   uint32_t permissions) override {
     EXPECT_EQ(permissions, 0600U);
-    if (base::IoError error = SimDisk::open(path, mode, permissions, out); !error.ok())
-      return error;
+    KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> out,
+                             SimDisk::open(path, mode, permissions));
     const std::lock_guard lock(handles_mutex_);
-    return SimDisk::open(path, base::OpenMode::kReadWrite, 0, handles_.emplace_back());
+    handles_.push_back(SimDisk::open(path, base::OpenMode::kReadWrite, 0).value());
+    return out;
   }
   size_t files() {
     const std::lock_guard lock(handles_mutex_);
@@ -226,8 +228,7 @@ TEST_F(Spill, TheFileHasNoNameAndNoPlaintextAndIsNeverSynced) {
   start(1);
   put(10);
   ASSERT_TRUE(evicts_to(0));
-  std::vector<std::string> names;
-  ASSERT_TRUE(disk_.list("/cache", names).ok());
+  const std::vector<std::string> names = disk_.list("/cache").value();
   EXPECT_THAT(names, testing::IsEmpty());
   const std::string bytes = disk_.bytes(0);
   EXPECT_GT(bytes.size(), 10 * kValueBytes);

@@ -63,16 +63,15 @@ class Applying final : public backends::LogListener {
 class Sealed : public testing::Test {
  protected:
   void write(const std::string& name, const std::string& text) {
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(shop_.files->open(shop_.path(name), base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file =
+        shop_.files->open(shop_.path(name), base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(file->write_at(0, text).ok());
   }
   std::string read(const std::string& name) {
-    std::unique_ptr<base::File> file;
-    uint64_t size = 0;
     std::string out;
-    EXPECT_TRUE(shop_.files->open(shop_.path(name), base::OpenMode::kRead, 0, file).ok());
-    EXPECT_TRUE(file->size(size).ok() && file->read_at(0, size, out).ok());
+    const std::unique_ptr<base::File> file =
+        shop_.files->open(shop_.path(name), base::OpenMode::kRead, 0).value();
+    EXPECT_TRUE(file->read_at(0, file->size().value(), out).ok());
     return out;
   }
   // A configuration that protects everything below /s/ with this key.
@@ -92,8 +91,7 @@ class Sealed : public testing::Test {
     return out;
   }
   std::string all_files(const std::string& folder) {
-    std::vector<std::string> names;
-    EXPECT_TRUE(shop_.files->list(shop_.path(folder), names).ok());
+    const std::vector<std::string> names = shop_.files->list(shop_.path(folder)).value();
     std::string out;
     for (const std::string& name : names) out += name + "\n" + read(folder + "/" + name);
     return out;
@@ -182,10 +180,10 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
   right.from = shop_.at("native:n");
   state = migrate::read_store(right, shop_.parts(), {}).value();
   const std::unique_ptr<backends::CheckpointSource> rows = state->rows();
-  std::unique_ptr<base::File> file;
   uint64_t size = 0;
   std::string digest;
-  ASSERT_TRUE(shop_.files->open(shop_.path("sealed"), base::OpenMode::kCreate, 0600, file).ok());
+  const std::unique_ptr<base::File> file =
+      shop_.files->open(shop_.path("sealed"), base::OpenMode::kCreate, 0600).value();
   ASSERT_TRUE(
       native::write_checkpoint(crypt::EncryptedSnapshot(*rows, keys, keyring), *file, size).ok());
   ASSERT_TRUE(migrate::digest_of(*file, size, shop_.digests, digest).ok());

@@ -31,17 +31,17 @@ class Failures : public testing::Test {
   }
   std::string full(const std::string& name) const { return shop_.path(name); }
   void overwrite(const std::string& name, uint64_t at, const std::string& bytes) {
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(shop_.files->open(full(name), base::OpenMode::kReadWrite, 0, file).ok());
+    const std::unique_ptr<base::File> file =
+        shop_.files->open(full(name), base::OpenMode::kReadWrite, 0).value();
     ASSERT_TRUE(file->write_at(at, bytes).ok());
   }
   // The snapshot `a`, safe on another disk.
   void save_on(base::FileSystem& disk, const std::string& path) {
     std::unique_ptr<base::File> from, to;
     std::string bytes;
-    ASSERT_TRUE(shop_.files->open(full("a"), base::OpenMode::kRead, 0, from).ok());
+    from = shop_.files->open(full("a"), base::OpenMode::kRead, 0).value();
     ASSERT_TRUE(from->read_at(0, size_of("a"), bytes).ok());
-    ASSERT_TRUE(disk.open(path, base::OpenMode::kCreate, 0600, to).ok());
+    to = disk.open(path, base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(to->write_at(0, bytes).ok() && to->sync_all().ok() && disk.sync_dir("/").ok());
   }
   std::string migrate_on(base::FileSystem& disk, const std::string& from, const std::string& to,
@@ -53,10 +53,9 @@ class Failures : public testing::Test {
     return error_message(migrate::migrate(options, shop_.parts(disk), {}, report));
   }
   uint64_t size_of(const std::string& name) {
-    std::unique_ptr<base::File> file;
-    uint64_t size = 0;
-    EXPECT_TRUE(shop_.files->open(full(name), base::OpenMode::kRead, 0, file).ok());
-    EXPECT_TRUE(file->size(size).ok());
+    const std::unique_ptr<base::File> file =
+        shop_.files->open(full(name), base::OpenMode::kRead, 0).value();
+    uint64_t size = file->size().value();
     return size;
   }
 
@@ -123,13 +122,13 @@ TEST_F(Failures, StoresInUse) {
 // One reader of a snapshot kept others out, and on NFS, which locks what is opened to be read for
 // readers only, there was none.
 TEST_F(Failures, ASnapshotHasManyReaders) {
-  std::unique_ptr<base::File> other;
-  ASSERT_TRUE(shop_.files->open(full("a"), base::OpenMode::kRead, 0, other).ok());
-  ASSERT_TRUE(other->lock_shared().ok());
+  std::unique_ptr<base::File> other =
+      shop_.files->open(full("a"), base::OpenMode::kRead, 0).value();
+  ASSERT_TRUE(other->lock(base::LockKind::kSharedFlock).ok());
   EXPECT_EQ(shop_.migrate("snapshot:a", "snapshot:x"), "");
   other.reset();
-  ASSERT_TRUE(shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0, other).ok());
-  ASSERT_TRUE(other->lock_flock().ok());
+  other = shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0).value();
+  ASSERT_TRUE(other->lock(base::LockKind::kFlock).ok());
   EXPECT_EQ(shop_.migrate("snapshot:a", "snapshot:y"), full("a") + " is in use by another process");
 }
 
@@ -137,8 +136,8 @@ TEST_F(Failures, DamagedSnapshots) {
   const uint64_t size = size_of("a");
   for (uint64_t at : {uint64_t{5000}, size / 2, size - 3}) {
     std::string byte;
-    std::unique_ptr<base::File> file;
-    ASSERT_TRUE(shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0, file).ok());
+    const std::unique_ptr<base::File> file =
+        shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0).value();
     ASSERT_TRUE(file->read_at(at, 1, byte).ok());
     overwrite("a", at, std::string(1, static_cast<char>(byte[0] ^ 1)));
     EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:s"),
@@ -147,8 +146,8 @@ TEST_F(Failures, DamagedSnapshots) {
   }
   EXPECT_FALSE(shop_.files->exists(full("s")))
       << "nothing is begun for a source that cannot be read";
-  std::unique_ptr<base::File> file;
-  ASSERT_TRUE(shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0, file).ok());
+  const std::unique_ptr<base::File> file =
+      shop_.files->open(full("a"), base::OpenMode::kReadWrite, 0).value();
   ASSERT_TRUE(file->truncate(size - 32).ok());
   EXPECT_EQ(
       shop_.migrate("snapshot:a", "sqlite:s"),
@@ -294,8 +293,7 @@ TEST_F(Failures, AnErrorBeforeWritingLeavesNothing) {
   for (const char* to : {"native:d/e/n", "sqlite:d/e/s", "kine-sqlite:k", "snapshot:y"}) {
     EXPECT_EQ(shop_.migrate("snapshot:x", to), full("x") + " does not exist");
   }
-  std::vector<std::string> names;
-  ASSERT_TRUE(shop_.files->list(shop_.folder, names).ok());
+  std::vector<std::string> names = shop_.files->list(shop_.folder).value();
   std::erase_if(names,
                 [](const auto& n) { return n.starts_with("look-") || n.starts_with("engine-"); });
   EXPECT_EQ(names, std::vector<std::string>{"a"});
@@ -334,7 +332,7 @@ TEST_F(Failures, AnUnfinishedDataDirectoryIsRefusedUntilItIsComplete) {
     const bool marked = !native::refuse_unfinished("/d", disk).ok();
     std::vector<std::string> names;
     if (disk.exists("/d")) {
-      ASSERT_TRUE(disk.list("/d", names).ok());
+      names = disk.list("/d").value();
     }
     ASSERT_EQ(marked, !names.empty()) << n;
     ASSERT_TRUE(marked || refused == 0) << "a repeated command lost the marker at " << n;

@@ -145,9 +145,9 @@ class Kine : public testing::Test {
   std::string plain(const std::string& place) {
     const std::string copy = "copy-" + std::to_string(shop_.random->next());
     EXPECT_EQ(shop_.migrate(place, "snapshot:" + copy), "");
-    std::unique_ptr<base::File> file;
     std::unique_ptr<native::CheckpointFile> rows;
-    EXPECT_TRUE(shop_.files->open(shop_.path(copy), base::OpenMode::kRead, 0, file).ok());
+    std::unique_ptr<base::File> file =
+        shop_.files->open(shop_.path(copy), base::OpenMode::kRead, 0).value();
     rows = native::CheckpointFile::open(std::move(file)).value();
     engine::Engine engine({});
     EXPECT_OK(engine.restore(*rows, {}));
@@ -266,8 +266,7 @@ TEST_F(Kine, ANewFileIsItsOwnersAndHasOneName) {
   const mode_t before = ::umask(022);
   EXPECT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"), "");
   ::umask(before);
-  uint32_t bits = 0;
-  ASSERT_TRUE(shop_.files->permissions(shop_.path("k"), bits).ok());
+  const uint32_t bits = shop_.files->permissions(shop_.path("k")).value();
   EXPECT_EQ(bits, 0600u);
   std::filesystem::create_hard_link(shop_.path("k"), shop_.path("other"));
   EXPECT_THAT(shop_.migrate("snapshot:a", "kine-sqlite:other"),

@@ -130,10 +130,10 @@ class Life {
 
 // The state as a snapshot, as etcdctl saves it.
 inline void save_snapshot(Workshop& shop, const engine::Engine& engine, const std::string& name) {
-  std::unique_ptr<base::File> file;
   uint64_t size = 0;
   std::string digest;
-  ASSERT_TRUE(shop.files->open(shop.path(name), base::OpenMode::kCreate, 0600, file).ok());
+  const std::unique_ptr<base::File> file =
+      shop.files->open(shop.path(name), base::OpenMode::kCreate, 0600).value();
   ASSERT_TRUE(native::write_checkpoint(*engine.checkpoint(), *file, size).ok());
   ASSERT_TRUE(migrate::digest_of(*file, size, shop.digests, digest).ok());
   ASSERT_TRUE(file->write_at(size, digest).ok());

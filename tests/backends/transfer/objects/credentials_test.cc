@@ -11,9 +11,9 @@ using namespace std::chrono_literals;
 class Credential : public ScriptedS3 {
  protected:
   void write_file(const std::string& path, const std::string& content) {
-    std::unique_ptr<base::File> file;
     ASSERT_TRUE(base::make_folders(disk_, base::folder_of(path)).ok());
-    ASSERT_TRUE(disk_.open(path, base::OpenMode::kCreate, 0600, file).ok());
+    const std::unique_ptr<base::File> file =
+        disk_.open(path, base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(file->write_at(0, content).ok());
   }
 

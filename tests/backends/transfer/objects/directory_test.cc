@@ -172,8 +172,7 @@ TEST(SimulatedDirectory, AFullDiskOrAFailedSyncLeavesNoTemporaryFile) {
               Fails(absl::StatusCode::kResourceExhausted, "No space left"));
   disk.fail_sync_after(1);
   EXPECT_FALSE(store->put("kept", "new").ok());
-  std::vector<std::string> names;
-  ASSERT_TRUE(disk.list("/backups", names).ok());
+  const std::vector<std::string> names = disk.list("/backups").value();
   EXPECT_THAT(names, testing::ElementsAre("kept"));
   EXPECT_EQ(read_all(*store, "kept").value(), "old");
 }
@@ -182,9 +181,9 @@ TEST(SimulatedDirectory, AFullDiskOrAFailedSyncLeavesNoTemporaryFile) {
 TEST(SimulatedDirectory, OnlyALackOfSpaceIsResourceExhausted) {
   struct FailingDisk : tests::SimDisk {
     using SimDisk::SimDisk;
-    base::IoError open(const std::string&, base::OpenMode, uint32_t,
-                       std::unique_ptr<base::File>&) override {
-      return {error, "open"};
+    absl::StatusOr<std::unique_ptr<base::File>> open(const std::string&, base::OpenMode,
+                                                     uint32_t) override {
+      return base::io_error(error, "open");
     }
     int error = 0;
   } disk(1);
