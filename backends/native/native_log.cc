@@ -158,7 +158,7 @@ void NativeLog::stop() {
 
 // The commit index becomes durable first, so that the file is never ahead of the log.
 void NativeLog::save_last_checkpoint() {
-  if (!storage_->sync()) return;
+  if (!storage_->sync().ok()) return;
   checkpointer_->save_at_stop(Index(commit_));
   (void)wait_and_turn(base::Duration::zero());  // writes the snapshot record
 }
@@ -178,7 +178,7 @@ void NativeLog::on_no_room() {
 // On a full disk the node asks for room on every tick, which also retries the record.
 void NativeLog::on_written() {
   if (storage_->failed()) return;
-  if (unrecorded_ && storage_->record_checkpoint(*unrecorded_)) {
+  if (unrecorded_ && !WalStorage::is_full(storage_->record_checkpoint(*unrecorded_))) {
     unrecorded_.reset();
     checkpointer_->released();
   }
@@ -237,7 +237,7 @@ void NativeLog::turn(node::Inputs& work) {
   catch_up_->update_retention();
   if (KEELSON_INJECTED(options_.acknowledge_before_sync) &&
       node_->raft().log().last().index != Index(last_))
-    wal_->run([this] { storage_->sync(); });
+    wal_->run([this] { (void)storage_->sync(); });
   publish_progress();
   note_alone();
   check_deadlines();
@@ -302,7 +302,7 @@ void NativeLog::end_segment() {
   wal_->run([this] {
     // Raft's log may be ahead of the WAL here, and without disk space no segment is started.
     const Index first = storage_->files().next_index();
-    if (storage_->begin_segment() && storage_->files().segment_start() == first) {
+    if (storage_->begin_segment().ok() && storage_->files().segment_start() == first) {
       encryption_.on_segment_started(first);
       inbox_.propose(std::vector<node::Proposal>(1));
     }

@@ -12,7 +12,7 @@ void NativeLog::make_repair() {
   const auto install = [this](const core::Snapshot& snapshot, LogMembers& members) {
     // The state's entries must be committed in the WAL before its file replaces the old one.
     wal_->flush_hard_state(true);
-    return storage_->sync() ? load_snapshot(snapshot, members) : storage_->failure();
+    return storage_->sync().ok() ? load_snapshot(snapshot, members) : storage_->failure();
   };
   repair_ = std::make_unique<Repair>(RepairParts{
       parts_, metrics_, directory_, encryption_, *database_writer_, receiver_.fetch(), *node_,

@@ -193,13 +193,13 @@ bool WalQueue::begin_round() {
   if (writes) state_deferred_ = false;
   lock.unlock();
   parts_.storage.files().keep_room(static_cast<uint64_t>(promised));
-  if (writes) parts_.storage.write(round.entries, state);
+  if (writes) (void)parts_.storage.write(round.entries, state);
   return true;
 }
 
 void WalQueue::finish_round() {
   if (current_->sync && !KEELSON_INJECTED(parts_.options.acknowledge_before_sync))
-    parts_.storage.sync();
+    (void)parts_.storage.sync();
   if (!failed()) report_round();
   for (node::Task& job : current_->jobs) std::move(job)();
   const bool node_waits = update_limit();
@@ -234,7 +234,7 @@ bool WalQueue::update_limit() {
   // A stall near the end of a segment needs room too. A failure shows when the room is wanted.
   if (!blocking_ && !parts_.disk.tight() && files.room() < files.segment_bytes() / 4)
     (void)files.reserve(files.segment_bytes() / 2);
-  const bool fits = !wanted || parts_.storage.make_room(static_cast<uint64_t>(*wanted));
+  const bool fits = !wanted || parts_.storage.make_room(static_cast<uint64_t>(*wanted)).ok();
   lock.lock();
   if (!fits) {
     refused_ = wanted;

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "api/base/check.h"
 #include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
@@ -21,11 +22,16 @@ constexpr uint64_t kRecordOverhead = 512;
 constexpr uint64_t kWriteBytes = uint64_t{1} << 20;
 constexpr base::Duration kSlowSync = std::chrono::seconds(1);  // as in etcd
 constexpr base::Duration kSpaceErrorInterval = std::chrono::seconds(10);
+constexpr char kFullDiskPayload[] = "keelson/wal-is-full";
 }  // namespace
 
 WalStorage::WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state,
                        Index recorded, const WalStorageParts& parts)
     : parts_(parts), files_(std::move(files)), state_(state), checkpoint_(recorded) {}
+
+bool WalStorage::is_full(const absl::Status& status) {
+  return !status.ok() && status.GetPayload(kFullDiskPayload).has_value();
+}
 
 int64_t WalStorage::space_for(size_t entries, uint64_t bytes) {
   return static_cast<int64_t>(bytes + entries * kEntryOverhead);
@@ -37,35 +43,37 @@ int64_t WalStorage::room() const {
 
 // On a full disk, the preallocated segment still has space. The reservation covers a snapshot
 // record too.
-bool WalStorage::make_room(uint64_t bytes) {
-  if (failed()) return false;
+absl::Status WalStorage::make_room(uint64_t bytes) {
+  if (failed()) return failure_;
   const uint64_t wanted = bytes + 2 * kRecordOverhead;
   absl::Status error = files_->reserve(wanted);
   if (base::errno_of(error) == ENOSPC) {
     bool used = false;
-    if (!require(files_->use_spare(wanted, used))) return false;
+    KEELSON_RETURN_IF_ERROR(require(files_->use_spare(wanted, used)));
     if (used) error = files_->reserve(wanted);
   }
-  if (error.ok()) return true;
+  if (error.ok()) return absl::OkStatus();
   // Unlike a full disk, these errors do not go away.
-  if (base::errno_of(error) == EIO || base::errno_of(error) == EROFS) return require(error);
+  const int number = base::errno_of(error);
+  if (number == EIO || number == EROFS) return require(error);
   if (const base::MonotonicTime now = parts_.system.clock.now(); now >= next_space_error_) {
     next_space_error_ = now + kSpaceErrorInterval;
     KEELSON_LOG(parts_.system.logger, kError,
                 "failed to reserve disk space for the write-ahead log",
                 {"error", base::error_text(error)});
   }
-  return false;
+  error.SetPayload(kFullDiskPayload, absl::Cord());
+  return error;
 }
 
-bool WalStorage::write(std::span<core::Entry> entries, const core::HardState& state) {
-  if (failed()) return false;
+absl::Status WalStorage::write(std::span<core::Entry> entries, const core::HardState& state) {
+  if (failed()) return failure_;
   KEELSON_CHECK(entries.empty() || entries.back().term <= state.term,
                 "no entry is of a future term");
   const core::InjectedBug bug = parts_.options.injected_bug;
   if (KEELSON_INJECTED(bug == core::InjectedBug::kStateBeforeEntries)) {
     state_ = state;
-    if (!append({})) return false;
+    KEELSON_RETURN_IF_ERROR(append({}));
   }
   do {
     size_t count = 0;
@@ -77,48 +85,49 @@ bool WalStorage::write(std::span<core::Entry> entries, const core::HardState& st
     }
     if (count == entries.size()) state_ = state;
     parts_.encryption.encrypt(entries.first(count));
-    if (!append(entries.first(count))) return false;
+    KEELSON_RETURN_IF_ERROR(append(entries.first(count)));
     entries = entries.subspan(count);
   } while (!entries.empty());
-  return true;
+  return absl::OkStatus();
 }
 
-bool WalStorage::append(std::span<const core::Entry> entries) {
+absl::Status WalStorage::append(std::span<const core::Entry> entries) {
   const uint64_t before = files_->bytes_written();
   const base::MonotonicTime started = parts_.system.clock.now();
-  if (!require(files_->append(entries, state_))) return false;
+  KEELSON_RETURN_IF_ERROR(require(files_->append(entries, state_)));
   parts_.metrics.write_seconds.observe(base::seconds(parts_.system.clock.now() - started));
   parts_.metrics.written_bytes.add(static_cast<int64_t>(files_->bytes_written() - before));
-  return true;
+  return absl::OkStatus();
 }
 
-bool WalStorage::sync() {
-  if (failed()) return false;
+absl::Status WalStorage::sync() {
+  if (failed()) return failure_;
   const base::MonotonicTime started = parts_.system.clock.now();
   const absl::Status error = files_->sync();
   if (KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kFailedSyncIgnored))
-    return true;
-  if (!require(error)) return false;
+    return absl::OkStatus();
+  KEELSON_RETURN_IF_ERROR(require(error));
   const base::Duration took = parts_.system.clock.now() - started;
   parts_.metrics.sync_seconds.observe(base::seconds(took));
   if (took > kSlowSync) [[unlikely]] {
     KEELSON_LOG(parts_.system.logger, kWarn, "slow fdatasync", {"took", took},
                 {"expected-duration", kSlowSync});
   }
-  return true;
+  return absl::OkStatus();
 }
 
-bool WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
-  // Without the record the next start reads more of the log than it needs to; nothing is lost.
-  if (failed()) return true;
+absl::Status WalStorage::record_checkpoint(const wal::SnapshotRecord& record) {
+  if (failed()) return failure_;
   const uint64_t kept = files_->kept_room();
-  if (files_->room() < kept + kRecordOverhead && !make_room(kept)) return failed();
+  if (files_->room() < kept + kRecordOverhead) KEELSON_RETURN_IF_ERROR(make_room(kept));
   // The state in the log may lag behind what is committed, also since before a restart.
   state_.commit = std::max(state_.commit, record.index);
-  if (!append({}) || !require(files_->append_snapshot(record)) || !sync()) return true;
+  KEELSON_RETURN_IF_ERROR(append({}));
+  KEELSON_RETURN_IF_ERROR(require(files_->append_snapshot(record)));
+  KEELSON_RETURN_IF_ERROR(sync());
   checkpoint_ = record.index;
   files_->release(needed_from(), parts_.encryption.reencrypting());
-  return true;
+  return absl::OkStatus();
 }
 
 uint64_t WalStorage::retained_bytes(Index first) const {
@@ -148,12 +157,13 @@ absl::Status WalStorage::restart_after(const wal::SnapshotRecord& record,
                                        const core::HardState& state) {
   if (failed()) return failure_;
   state_ = state;
-  if (require(files_->restart_behind(record, state))) sync();
-  return failure_;
+  KEELSON_RETURN_IF_ERROR(require(files_->restart_behind(record, state)));
+  return sync();
 }
 
-bool WalStorage::begin_segment() {
-  return make_room(files_->kept_room()) && require(files_->begin_segment());
+absl::Status WalStorage::begin_segment() {
+  KEELSON_RETURN_IF_ERROR(make_room(files_->kept_room()));
+  return require(files_->begin_segment());
 }
 
 uint64_t WalStorage::take_written() {
@@ -163,8 +173,8 @@ uint64_t WalStorage::take_written() {
 
 // A failed write or sync is final: the kernel may have dropped the pages and marked them clean, so
 // a retry would report success for data that is gone.
-bool WalStorage::require(const absl::Status& error) {
-  if (error.ok()) return true;
+absl::Status WalStorage::require(const absl::Status& error) {
+  if (error.ok()) return absl::OkStatus();
   failure_ = base::with_context("write-ahead log", error);
   const std::string text = base::error_text(failure_);
   KEELSON_LOG(parts_.system.logger, kFatal, "failed to save Raft hard state and entries",
@@ -172,7 +182,7 @@ bool WalStorage::require(const absl::Status& error) {
   if (!parts_.options.fatal) std::_Exit(1);
   parts_.options.fatal(text);
   failed_ = true;
-  return false;
+  return failure_;
 }
 
 }  // namespace keelson::native

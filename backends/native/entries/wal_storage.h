@@ -1,5 +1,10 @@
 // Raft's stable storage on top of the WAL. It encrypts entries and records metrics. A failed write
 // or sync is fatal: it is logged and NativeOptions::fatal is called, and all later writes fail.
+//
+// A method's error is one of two:
+//   - A full disk, for which is_full() is true. Nothing is lost, and the call may be repeated. Only
+//     methods that say so return it.
+//   - failure(), once failed(). Its code may be ResourceExhausted too, so that tells nothing.
 #pragma once
 
 #include <atomic>
@@ -30,19 +35,23 @@ class WalStorage {
   WalStorage(std::unique_ptr<wal::Wal> files, const core::HardState& state, Index recorded,
              const WalStorageParts& parts);
 
+  // Whether `status`, from a method of this class, is a full disk and no fatal failure.
+  // Thread-safe.
+  static bool is_full(const absl::Status& status);
+
   // An upper bound of the space that entries with `bytes` of data take.
   static int64_t space_for(size_t entries, uint64_t bytes);
   // The reserved space that entries may take. Negative if other records are short of it too.
   int64_t room() const;
-  // Makes room() at least `bytes`. False: the disk is full, or see failure().
-  bool make_room(uint64_t bytes);
+  // Makes room() at least `bytes`. The disk may be full.
+  absl::Status make_room(uint64_t bytes);
   // Writes the entries and then the hard state, so a readable state never precedes its entries.
-  // Modifies `entries`. False: see failure(). REQUIRES: earlier entries are synced.
-  bool write(std::span<core::Entry> entries, const core::HardState& state);
+  // Modifies `entries`. REQUIRES: earlier entries are synced.
+  absl::Status write(std::span<core::Entry> entries, const core::HardState& state);
 
-  // Records a saved checkpoint and releases the segments before it. False: the disk has no space
-  // for the record; the caller must retry, because the release is what frees space.
-  [[nodiscard]] bool record_checkpoint(const wal::SnapshotRecord& record);
+  // Records a saved checkpoint and releases the segments before it. If the disk is too full for
+  // the record, the caller must retry, because the release is what frees space.
+  absl::Status record_checkpoint(const wal::SnapshotRecord& record);
   // Keeps the segments with entries from `first` on, even if a checkpoint covers them; nullopt ends
   // that. Thread-safe.
   void retain_from(std::optional<Index> first) {
@@ -56,21 +65,21 @@ class WalStorage {
   uint64_t retained_bytes(Index first) const;
   // Continues the WAL after a snapshot from the leader, discarding all earlier entries.
   absl::Status restart_after(const wal::SnapshotRecord& record, const core::HardState& state);
-  // Starts a new segment. False: the disk is full, or see failure().
-  [[nodiscard]] bool begin_segment();
-  // Makes all writes durable. False: see failure().
-  bool sync();
+  // Starts a new segment. The disk may be full.
+  absl::Status begin_segment();
+  // Makes all writes durable.
+  absl::Status sync();
 
-  bool failed() const { return failed_; }  // thread-safe
-  const absl::Status& failure() const { return failure_; }
+  bool failed() const { return failed_; }                   // thread-safe
+  const absl::Status& failure() const { return failure_; }  // OK until failed()
   wal::Wal& files() { return *files_; }
   // Bytes that were written since the last call.
   uint64_t take_written();
 
  private:
-  bool append(std::span<const core::Entry> entries);
+  absl::Status append(std::span<const core::Entry> entries);
   Index needed_from() const;
-  bool require(const absl::Status& error);
+  absl::Status require(const absl::Status& error);
 
   const WalStorageParts parts_;
   const std::unique_ptr<wal::Wal> files_;

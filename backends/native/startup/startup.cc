@@ -37,8 +37,8 @@ absl::Status force_commit(const StartupParts& parts, std::span<const core::Entry
   raft.entries.clear();
   // A copy, because the storage encrypts in place.
   std::vector<core::Entry> unsaved(entries.begin() + static_cast<ptrdiff_t>(saved), entries.end());
-  if (!out.storage->write(unsaved, raft.state) || !out.storage->sync())
-    return out.storage->failure();
+  KEELSON_RETURN_IF_ERROR(out.storage->write(unsaved, raft.state));
+  KEELSON_RETURN_IF_ERROR(out.storage->sync());
   KEELSON_RETURN_IF_ERROR(deliver_entries(entries, parts.members, parts.listener));
   raft.members = core::Members(conf_state(parts.members.roster()));
   return absl::OkStatus();

@@ -292,16 +292,24 @@ class WalStorageTest : public testing::Test {
 // Raft has accepted those entries, so a failure to write them would be fatal.
 TEST_F(WalStorageTest, OnAFullDiskACheckpointRecordLeavesRoomForQueuedEntries) {
   constexpr uint64_t kQueued = 6000;
-  ASSERT_TRUE(storage_.make_room(kQueued));
+  ASSERT_OK(storage_.make_room(kQueued));
   storage_.files().keep_room(kQueued);
   disk_.set_capacity(0);
   int recorded = 0;
-  while (recorded < 1000 && storage_.record_checkpoint({})) ++recorded;
+  while (recorded < 1000 && storage_.record_checkpoint({}).ok()) ++recorded;
   EXPECT_GT(recorded, 0);
   EXPECT_LT(recorded, 1000);
   EXPECT_GE(storage_.files().room(), kQueued);
   disk_.set_capacity(UINT64_MAX);
-  EXPECT_TRUE(storage_.record_checkpoint({}));
+  EXPECT_OK(storage_.record_checkpoint({}));
+}
+
+TEST_F(WalStorageTest, AFullDiskIsNoFatalFailure) {
+  disk_.set_capacity(0);
+  EXPECT_TRUE(native::WalStorage::is_full(storage_.make_room(1 << 20)));
+  EXPECT_FALSE(storage_.failed());
+  disk_.set_capacity(UINT64_MAX);
+  EXPECT_OK(storage_.make_room(1 << 20));
 }
 
 // A start ignores a snapshot beyond the commit index, and the entries before it are gone.
@@ -315,7 +323,7 @@ TEST_F(WalStorageTest, AStopAfterAFailedInstallKeepsTheSnapshotCommitted) {
   const core::HardState installed{Term(2), MemberId(), Index(9)};
   ASSERT_OK(queue.restart_after({Index(9), Term(2), false, {}}, installed));
   queue.flush_hard_state(true);
-  ASSERT_TRUE(storage_.sync());
+  ASSERT_OK(storage_.sync());
   wal::Recovered log;
   ASSERT_OK(wal::recover(disk_, "/wal", Index(), log));
   EXPECT_EQ(log.state, installed);
