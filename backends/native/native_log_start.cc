@@ -62,13 +62,15 @@ absl::Status NativeLog::start(backends::LogListener& listener) {
 absl::Status NativeLog::read(backends::LogListener& listener) {
   KEELSON_CHECK(listener_ == nullptr, "a log is started or read once");
   listener_ = &listener;
-  Recovery recovery(directory_, options_, parts_, encryption_);
   KEELSON_RETURN_IF_ERROR(directory_.find());
   KEELSON_RETURN_IF_ERROR(directory_.lock(wal::Wal::Use::kRead, held_));
   KEELSON_RETURN_IF_ERROR(encryption_.start(/*read_only=*/true));
-  if (absl::Status read = recovery.read(); !read.ok()) return recovery.explain(std::move(read));
-  KEELSON_RETURN_IF_ERROR(recovery.deliver(listener, members_, *database_));
-  return recovery.deliver_uncommitted(listener, members_);
+  RecoveryReport report;
+  KEELSON_ASSIGN_OR_RETURN(
+      StoredState stored,
+      StoredState::read({directory_, options_, parts_, encryption_}, {}, report));
+  return DeliveredState::deliver_offline(std::move(stored), {listener, members_, *database_},
+                                         report);
 }
 
 std::shared_ptr<Database> NativeLog::make_database() {

@@ -57,12 +57,12 @@ absl::Status bootstrap(const StartupParts& parts, const BootstrapPlan& plan, Sta
   return force_commit(parts, entries, /*saved=*/0, out);
 }
 
-// Whether --force-new-cluster may be used on the state that `recovery` has delivered.
-absl::Status check_force(const StartupParts& parts, const Recovery& recovery) {
+// Whether --force-new-cluster may be used on the state that has been delivered.
+absl::Status check_force(const StartupParts& parts, const StoredState& stored) {
   const backends::Roster& roster = parts.members.roster();
-  KEELSON_RETURN_IF_ERROR(recovery.check_not_removed(roster));
+  KEELSON_RETURN_IF_ERROR(stored.check_not_removed(roster));
   if (!parts.system.check_force) return absl::OkStatus();
-  const Metadata& metadata = recovery.metadata();
+  const Metadata& metadata = stored.metadata();
   return parts.system.check_force({metadata.cluster, metadata.member}, roster);
 }
 
@@ -78,9 +78,9 @@ absl::Status force_new_cluster(const StartupParts& parts, Started& out) {
 }
 
 // Comes before Raft, whose first entry hides that the directory was just restored.
-absl::Status mark_if_just_restored(const StartupParts& parts, const Recovery& recovery) {
+absl::Status mark_if_just_restored(const StartupParts& parts, const StoredState& stored) {
   const bool has_peers = parts.members.roster().members.size() > 1;
-  if (!has_peers || !recovery.just_restored()) return absl::OkStatus();
+  if (!has_peers || !stored.just_restored()) return absl::OkStatus();
   return set_mark(parts.system.files, parts.options.data_dir, kRestoreMark);
 }
 
@@ -93,19 +93,19 @@ void update_force_mark(const StartupParts& parts) {
               {"error", base::error_text(status)});
 }
 
-absl::StatusOr<std::unique_ptr<WalStorage>> open_wal(const StartupParts& parts, Recovery& recovery,
+absl::StatusOr<std::unique_ptr<WalStorage>> open_wal(const StartupParts& parts,
+                                                     const FinishedState& finished,
                                                      std::vector<wal::HeldSegment> held) {
-  parts.directory.remove_leftovers();
-  KEELSON_RETURN_IF_ERROR(recovery.finish(parts.directory));
+  const StoredState& stored = finished.stored();
   std::unique_ptr<wal::Wal> files;
   KEELSON_RETURN_IF_ERROR(wal::Wal::open(parts.system.files, parts.directory.wal_options(),
-                                         recovery.log(), std::move(held), files));
+                                         stored.log(), std::move(held), files));
   parts.directory.warn_about_unknown_files();
   auto storage = std::make_unique<WalStorage>(
-      std::move(files), recovery.log().state, recovery.recorded(),
+      std::move(files), stored.log().state, stored.recorded(),
       WalStorageParts{parts.options, parts.system, parts.metrics, parts.encryption});
-  if (recovery.ahead())
-    KEELSON_RETURN_IF_ERROR(storage->restart_after(*recovery.ahead(), recovery.log().state));
+  if (stored.ahead())
+    KEELSON_RETURN_IF_ERROR(storage->restart_after(*stored.ahead(), stored.log().state));
   return storage;
 }
 }  // namespace
@@ -115,31 +115,36 @@ absl::StatusOr<Started> start_up(const StartupParts& parts) {
   std::vector<wal::HeldSegment> held;
   KEELSON_RETURN_IF_ERROR(parts.directory.open(encode(plan.metadata)));
   KEELSON_RETURN_IF_ERROR(parts.directory.lock(wal::Wal::Use::kWrite, held));
-  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<Recovery> recovery, load_state(parts, held));
-  if (parts.options.force_new_cluster) KEELSON_RETURN_IF_ERROR(check_force(parts, *recovery));
+  KEELSON_ASSIGN_OR_RETURN(DeliveredState delivered, load_state(parts, held));
+  if (parts.options.force_new_cluster)
+    KEELSON_RETURN_IF_ERROR(check_force(parts, delivered.stored()));
+  parts.directory.remove_leftovers();
+  KEELSON_ASSIGN_OR_RETURN(const FinishedState finished,
+                           FinishedState::finish(std::move(delivered), parts.directory));
+  const StoredState& stored = finished.stored();
   Started out;
-  out.metadata = recovery->metadata();
-  KEELSON_ASSIGN_OR_RETURN(out.storage, open_wal(parts, *recovery, std::move(held)));
-  out.checkpoint_index = recovery->checkpoint_index();
-  out.checkpoint_bytes = recovery->checkpoint_bytes();
-  out.unsaved_bytes = recovery->bytes_after_checkpoint();
-  out.needs_checkpoint = !recovery->has_checkpoint() || recovery->rebuilds();
-  out.needs_segment = !recovery->log().skipped.ok();
-  if (recovery->rebuilds() || recovery->from_peer()) parts.metrics.repairs.add();
-  if (recovery->rebuilds() && !recovery->from_peer()) {
+  out.metadata = stored.metadata();
+  KEELSON_ASSIGN_OR_RETURN(out.storage, open_wal(parts, finished, std::move(held)));
+  out.checkpoint_index = stored.checkpoint_index();
+  out.checkpoint_bytes = stored.checkpoint_bytes();
+  out.unsaved_bytes = stored.bytes_after_checkpoint();
+  out.needs_checkpoint = !stored.has_checkpoint() || stored.rebuilds();
+  out.needs_segment = !stored.log().skipped.ok();
+  if (stored.rebuilds() || stored.from_peer()) parts.metrics.repairs.add();
+  if (stored.rebuilds() && !stored.from_peer()) {
     KEELSON_LOG(
         parts.system.logger, kWarn,
         "recovered what the database file had lost from the write-ahead log; check the disk",
         {"checkpoint-index", out.checkpoint_index.value()});
   }
-  const bool bootstraps = recovery->empty() && should_bootstrap(out.metadata, plan.metadata);
+  const bool bootstraps = stored.empty() && should_bootstrap(out.metadata, plan.metadata);
   if (bootstraps) {
     KEELSON_RETURN_IF_ERROR(bootstrap(parts, plan, out));
   } else {
-    KEELSON_RETURN_IF_ERROR(
-        recovery->restore(parts.members, parts.options.catchup_entries(), out.raft));
+    KEELSON_ASSIGN_OR_RETURN(out.raft,
+                             finished.raft_state(parts.members, parts.options.catchup_entries()));
     if (parts.options.force_new_cluster) KEELSON_RETURN_IF_ERROR(force_new_cluster(parts, out));
-    KEELSON_RETURN_IF_ERROR(mark_if_just_restored(parts, *recovery));
+    KEELSON_RETURN_IF_ERROR(mark_if_just_restored(parts, stored));
   }
   update_force_mark(parts);
   // After a loss of the quorum, operators choose the survivor by the end of its log.
@@ -148,7 +153,7 @@ absl::StatusOr<Started> start_up(const StartupParts& parts) {
               bootstraps ? "starting local member" : "restarting local member",
               {"local-member-id", base::hex_id(out.metadata.member.value())},
               {"cluster-id", base::hex_id(out.metadata.cluster.value())},
-              {"commit-index", recovery->log().state.commit.value()},
+              {"commit-index", stored.log().state.commit.value()},
               {"last-log-term", last.term.value()}, {"last-log-index", last.index.value()});
   return out;
 }

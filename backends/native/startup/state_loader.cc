@@ -13,7 +13,7 @@
 namespace keelson::native {
 
 namespace {
-using Base = Recovery::Base;
+using Base = RecoveryPlan::Base;
 
 // What a second look shows of a database file that could not be loaded.
 struct FileReport {
@@ -55,11 +55,12 @@ class StateLoader {
       : parts_(parts), held_(held), empty_(parts.database) {}
 
   absl::Status run();
-  std::unique_ptr<Recovery> release() { return std::move(recovery_); }
+  // REQUIRES: run() has succeeded.
+  DeliveredState release() { return *std::move(delivered_); }
 
  private:
   absl::Status load(Base base);
-  absl::Status read_and_deliver(Base base);
+  absl::Status start_encryption(Base base, const StoredState& stored);
   // Whether no other copy can follow the last load().
   bool is_final() const;
   absl::Status load_other_copy(const absl::Status& error);
@@ -68,7 +69,8 @@ class StateLoader {
   const StartupParts& parts_;
   std::vector<wal::HeldSegment>& held_;
   const std::shared_ptr<Database> empty_;
-  std::unique_ptr<Recovery> recovery_;
+  RecoveryReport report_;  // of the last load()
+  std::optional<DeliveredState> delivered_;
   FileReport file_;
   bool fetched_ = false;
   // Without a checkpoint, all values stay in memory. A peer is then the safer way.
@@ -77,21 +79,21 @@ class StateLoader {
 
 bool StateLoader::is_final() const {
   // A peer could send the state, but not the votes and acknowledgements that the WAL has lost.
-  if (recovery_->fault() == Recovery::Fault::kPartialCopy) return true;
-  return recovery_->changed_listener() || !parts_.listener.refusal().ok();
+  if (report_.fault == RecoveryReport::Fault::kPartialCopy) return true;
+  return report_.changed_listener || !parts_.listener.refusal().ok();
 }
 
 absl::Status StateLoader::run() {
   absl::Status error = load(Base::kNewestCheckpoint);
   if (error.ok() || is_final()) return error;
-  const Recovery::Fault fault = recovery_->fault();
+  const RecoveryReport::Fault fault = report_.fault;
   file_ = examine(parts_.directory.database_file());
   const bool missing = parts_.directory.database_file() == nullptr;
-  if (fault == Recovery::Fault::kCheckpointTooOld ||
+  if (fault == RecoveryReport::Fault::kCheckpointTooOld ||
       (!file_.intact && (!missing || absl::IsDataLoss(error)))) {
     return load_other_copy(error);
   }
-  if (fault != Recovery::Fault::kWal) return error;
+  if (fault != RecoveryReport::Fault::kWal) return error;
   return with_advice(
       error, absl::StrCat("the database file is intact up to entry ", file_.index.value(), "; ",
                           parts_.directory.advice_without_wal()));
@@ -123,37 +125,43 @@ absl::Status StateLoader::load_other_copy(const absl::Status& error) {
 // If the state cannot be served, the directory is left unchanged.
 absl::Status StateLoader::load(Base base) {
   parts_.members.clear();
-  recovery_ = std::make_unique<Recovery>(parts_.directory, parts_.options, parts_.system,
-                                         parts_.encryption);
-  if (fetched_) recovery_->set_from_peer();
-  absl::Status status = read_and_deliver(base);
-  return status.ok() ? status : recovery_->explain(std::move(status));
+  report_ = {};
+  const RecoveryParts recovery{parts_.directory, parts_.options, parts_.system, parts_.encryption};
+  const RecoveryPlan plan{
+      .base = base,
+      .from_peer = fetched_,
+      .max_replay_bytes = prefers_peer_ ? parts_.options.max_replay_bytes : UINT64_MAX};
+  KEELSON_ASSIGN_OR_RETURN(StoredState stored, StoredState::read(recovery, plan, report_));
+  if (base != Base::kNewestCheckpoint && stored.log().last < file_.index)
+    return stored.explain(
+        absl::DataLossError("the write-ahead log ends before the damaged checkpoint"));
+  parts_.database = stored.has_checkpoint() ? parts_.make_database() : empty_;
+  KEELSON_ASSIGN_OR_RETURN(CheckedState checked, CheckedState::check_membership(std::move(stored)));
+
+  // Starting the encryption may write a keyring, so it waits for the delivery where it can.
+  const bool plain = checked.stored().known_plaintext();
+  if (!plain) {
+    const absl::Status started = start_encryption(base, checked.stored());
+    if (!started.ok()) return checked.stored().explain(started);
+  }
+  const DeliveryTarget target{parts_.listener, parts_.members, *parts_.database};
+  KEELSON_ASSIGN_OR_RETURN(DeliveredState delivered,
+                           DeliveredState::deliver(std::move(checked), target, report_));
+  KEELSON_RETURN_IF_ERROR(parts_.listener.refusal());
+  if (plain) KEELSON_RETURN_IF_ERROR(start_encryption(base, delivered.stored()));
+  delivered_.emplace(std::move(delivered));
+  return absl::OkStatus();
 }
 
-absl::Status StateLoader::read_and_deliver(Base base) {
-  Recovery& recovery = *recovery_;
-  KEELSON_RETURN_IF_ERROR(
-      recovery.read(base, prefers_peer_ ? parts_.options.max_replay_bytes : UINT64_MAX));
-  if (base != Base::kNewestCheckpoint && recovery.log().last < file_.index)
-    return absl::DataLossError("the write-ahead log ends before the damaged checkpoint");
-  parts_.database = recovery.has_checkpoint() ? parts_.make_database() : empty_;
-  KEELSON_RETURN_IF_ERROR(recovery.check_membership());
-  const auto start_encryption = [&] {
-    const bool needs_file = base == Base::kNewestCheckpoint || recovery.encrypted_checkpoint();
-    return needs_file ? parts_.encryption.start(/*read_only=*/false)
-                      : parts_.encryption.start_for_repair();
-  };
-  const bool plain = recovery.known_plaintext();
-  if (!plain) KEELSON_RETURN_IF_ERROR(start_encryption());
-  KEELSON_RETURN_IF_ERROR(recovery.deliver(parts_.listener, parts_.members, *parts_.database));
-  KEELSON_RETURN_IF_ERROR(parts_.listener.refusal());
-  return plain ? start_encryption() : absl::OkStatus();
+absl::Status StateLoader::start_encryption(Base base, const StoredState& stored) {
+  const bool needs_file = base == Base::kNewestCheckpoint || stored.encrypted_checkpoint();
+  return needs_file ? parts_.encryption.start(/*read_only=*/false)
+                    : parts_.encryption.start_for_repair();
 }
 
 // NotFound if there is no peer to ask.
 absl::Status StateLoader::fetch_from_peer() {
-  recovery_.reset();  // the repair may need the space of the file
-  parts_.database = empty_;
+  parts_.database = empty_;  // the repair may need the space of the file
   StartupRepair repair(parts_.options, parts_.system, parts_.directory, held_);
   KEELSON_RETURN_IF_ERROR(repair.prepare(file_.roster, file_.stamped));
   KEELSON_LOG(parts_.system.logger, kWarn,
@@ -168,8 +176,8 @@ absl::Status StateLoader::fetch_from_peer() {
 }
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Recovery>> load_state(const StartupParts& parts,
-                                                     std::vector<wal::HeldSegment>& held) {
+absl::StatusOr<DeliveredState> load_state(const StartupParts& parts,
+                                          std::vector<wal::HeldSegment>& held) {
   StateLoader loader(parts, held);
   KEELSON_RETURN_IF_ERROR(loader.run());
   return loader.release();

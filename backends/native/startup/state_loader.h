@@ -38,9 +38,9 @@ struct StartupParts {
   std::function<node::Network*(const backends::Identity&)> connect;
 };
 
-// Returns the recovery that has delivered the state, or an error that says what loses the least.
+// Returns the state that the listener has got, or an error that says what loses the least.
 // `held` are the locked segments. Blocks; on the starting thread.
-absl::StatusOr<std::unique_ptr<Recovery>> load_state(const StartupParts& parts,
-                                                     std::vector<wal::HeldSegment>& held);
+absl::StatusOr<DeliveredState> load_state(const StartupParts& parts,
+                                          std::vector<wal::HeldSegment>& held);
 
 }  // namespace keelson::native

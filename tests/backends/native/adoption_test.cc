@@ -111,8 +111,7 @@ class Adoption : public testing::Test {
 
   void write_database(const backends::CheckpointSource& source) {
     uint64_t size = 0;
-    const std::unique_ptr<base::File> file =
-        disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
+    const auto file = disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
     ASSERT_TRUE(native::write_checkpoint(source, *file, size).ok());
   }
 
@@ -170,6 +169,7 @@ class Adoption : public testing::Test {
 
   // What a start reads, without a network to the other members.
   absl::Status recover(core::RestoredState& out) {
+    using native::CheckedState, native::DeliveredState, native::FinishedState, native::StoredState;
     os::OpenSslDigests digests;
     os::SystemThreads threads;
     ManualClock clock;
@@ -177,15 +177,20 @@ class Adoption : public testing::Test {
     base::Registry metrics;
     const native::NativeOptions options = Life::small();
     const native::NativeParts parts{disk_, digests, clock, threads, logger, metrics};
-    const native::Directory directory(options, parts);
+    native::Directory directory(options, parts);
     const native::LogEncryption encryption(nullptr, disk_, directory);
     native::Database database{};
-    native::Recovery recovery(directory, options, parts, encryption);
     native::LogMembers members(1);
-    KEELSON_RETURN_IF_ERROR(recovery.read());
-    KEELSON_RETURN_IF_ERROR(recovery.check_membership());
-    KEELSON_RETURN_IF_ERROR(recovery.deliver(listener_, members, database));
-    return recovery.restore(members, options.kept_entries, out);
+    native::RecoveryReport report;
+    const native::RecoveryParts sources{directory, options, parts, encryption};
+    KEELSON_ASSIGN_OR_RETURN(auto stored, StoredState::read(sources, {}, report));
+    KEELSON_ASSIGN_OR_RETURN(auto checked, CheckedState::check_membership(std::move(stored)));
+    KEELSON_ASSIGN_OR_RETURN(
+        auto loaded,
+        DeliveredState::deliver(std::move(checked), {listener_, members, database}, report));
+    KEELSON_ASSIGN_OR_RETURN(auto finished, FinishedState::finish(std::move(loaded), directory));
+    KEELSON_ASSIGN_OR_RETURN(out, finished.raft_state(members, options.kept_entries));
+    return absl::OkStatus();
   }
 
   bool ours_ = false;  // the log is one of Keelson's
@@ -239,8 +244,7 @@ TEST_F(Adoption, OneOfSeveralMayHaveADatabaseAheadOfItsLog) {
 // etcd makes its database file before it has anything to put into it.
 TEST_F(Adoption, AnEtcdThatWasKilledAtItsFirstStartIsGoneOnWith) {
   write_log({kSelf}, 0, {Term(1), MemberId(), Index(1)});
-  std::unique_ptr<base::File> file =
-      disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
+  auto file = disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
   bbolt::Layout layout;
   bbolt::BulkWriter writer(
       [&](uint64_t offset, std::string_view pages) { return file->write_at(offset, pages); });
@@ -267,8 +271,7 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   write_log({kSelf}, 3, {Term(1), kSelf, Index(4)});
   write_database(WithRow(history(3), roster({kSelf}), Bucket::kAuth, "authEnabled", "\1"));
   const auto marker = [&] {
-    std::unique_ptr<base::File> reading =
-        disk_.open(kAdoptedDatabase, base::OpenMode::kRead, 0).value();
+    auto reading = disk_.open(kAdoptedDatabase, base::OpenMode::kRead, 0).value();
     const auto checkpoint = native::CheckpointFile::open(std::move(reading));
     if (!checkpoint.ok()) return error_message(checkpoint);
     std::string found;
@@ -285,8 +288,7 @@ TEST_F(Adoption, OnlyFilesOfAReleaseWithoutAuthHaveUncheckedWrites) {
   bbolt::Layout layout;
   layout.pages = bytes.size() / bbolt::kPageSize;
   layout.root = layout.pages - 1;
-  const std::unique_ptr<base::File> file =
-      disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
+  const auto file = disk_.open(kAdoptedDatabase, base::OpenMode::kCreate, 0600).value();
   ASSERT_TRUE(file->write_at(0, bytes + std::string(bbolt::kPageSize, '\0')).ok());
   ASSERT_TRUE(file->write_at(0, bbolt::head_pages(4, layout)).ok());
   EXPECT_EQ(marker(), "3");
