@@ -20,7 +20,7 @@ absl::Status io_error(int number, std::string_view what) {
   KEELSON_CHECK(number != 0, "a failed operation has an errno");
   absl::Status error(absl::ErrnoToStatusCode(number),
                      std::string(what) + ": " + std::strerror(number));
-  error.SetPayload(kErrnoPayload, absl::Cord(std::to_string(number)));
+  error.SetPayload(kErrnoPayload, absl::Cord(absl::string_view(std::to_string(number))));
   return error;
 }
 
