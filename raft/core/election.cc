@@ -53,21 +53,27 @@ bool Raft::can_campaign() const {
   return members_.is_voter(config_.self) || !members_.contains(config_.self);
 }
 
+static std::set<MemberId> grants_in(const std::map<MemberId, bool>& votes) {
+  std::set<MemberId> grants;
+  for (const auto& [id, granted] : votes) {
+    if (granted) grants.insert(id);
+  }
+  return grants;
+}
+
 // A member that cannot campaign still forgets its leader, or it would keep rejecting other
 // candidates.
 void Raft::campaign() {
   if (role() == Role::kLeader) return;
+  std::set<MemberId> votes_of_term;
+  if (const Candidate* candidate = std::get_if<Candidate>(&role_)) {
+    votes_of_term = candidate->pre_vote ? candidate->earlier_votes : grants_in(candidate->votes);
+  }
   become_follower(term_, MemberId());
-  if (can_campaign())
-    become_candidate(config_.pre_vote ? CampaignType::kPreElection : CampaignType::kElection);
-}
-
-static Message vote_request(bool pre_vote, MemberId to, Term term, Position last) {
-  Message request = make_message(pre_vote ? MessageType::kPreVote : MessageType::kVote, to);
-  request.term = pre_vote ? term.next() : term;
-  request.index = last.index;
-  request.log_term = last.term;
-  return request;
+  if (!can_campaign()) return;
+  become_candidate(config_.pre_vote ? CampaignType::kPreElection : CampaignType::kElection);
+  if (role() == Role::kPreCandidate)
+    std::get<Candidate>(role_).earlier_votes = std::move(votes_of_term);
 }
 
 void Raft::become_candidate(CampaignType type) {
@@ -78,10 +84,10 @@ void Raft::become_candidate(CampaignType type) {
     reset_randomized_election_timeout();
   }
   leader_ = MemberId();
-  role_ = Candidate{pre_vote, {}};
+  role_ = Candidate{pre_vote, {}, {}};
   for (MemberId id : members_.voters()) {
     if (id == config_.self) continue;
-    Message request = vote_request(pre_vote, id, term_, log_.last());
+    Message request = make_vote_request(pre_vote, id, term_, log_.last());
     if (type == CampaignType::kTransfer) request.context = kTransferContext;
     // A vote counts whenever it arrives in this term, even after a crash, so the log that the
     // request describes must be durable first.
@@ -107,6 +113,7 @@ void Raft::handle_vote_request(const Message& message) {
       pre_vote ? MessageType::kPreVoteResponse : MessageType::kVoteResponse, message.from);
   response.reject = !can_vote || !up_to_date;
   if (!response.reject) response.term = message.term;
+  if (is_trial_request(message)) output_.sync = true;  // as a real vote would need
   if (!response.reject && !pre_vote) {
     vote_ = message.from;
     election_elapsed_ = 0;
@@ -115,10 +122,33 @@ void Raft::handle_vote_request(const Message& message) {
 }
 
 void Raft::handle_vote_response(const Message& message) {
-  const Role expected_role =
-      message.type == MessageType::kPreVoteResponse ? Role::kPreCandidate : Role::kCandidate;
-  if (role() == expected_role && members_.is_voter(message.from))
-    record_vote(message.from, !message.reject);
+  if (!members_.is_voter(message.from)) return;
+  const bool pre_vote = message.type == MessageType::kPreVoteResponse;
+  switch (role()) {
+    case Role::kFollower:
+      if (pre_vote) record_trial_response(message.from);
+      return;
+    case Role::kPreCandidate:
+      if (pre_vote) return record_vote(message.from, !message.reject);
+      if (!message.reject) record_late_vote(message.from);
+      return;
+    case Role::kCandidate:
+      if (!pre_vote) record_vote(message.from, !message.reject);
+      return;
+    case Role::kLeader:
+      return;
+  }
+}
+
+// A vote waits for the voter's disk. If that is slower than the election timeout, every election
+// would time out, although this quorum could commit. So the votes of a term count until it ends.
+void Raft::record_late_vote(MemberId from) {
+  std::set<MemberId>& votes = std::get<Candidate>(role_).earlier_votes;
+  if (!votes.contains(config_.self)) return;  // this member has not stood in this term
+  votes.insert(from);
+  const auto is_voter = [this](MemberId id) { return members_.is_voter(id); };
+  if (static_cast<size_t>(std::ranges::count_if(votes, is_voter)) >= members_.quorum())
+    become_leader();
 }
 
 static std::pair<size_t, size_t> tally(const Members& members,

@@ -32,6 +32,9 @@ enum class InjectedBug : uint8_t {
   kFailedSyncIgnored,        // entries count as saved after their sync has failed
   kProposalOutlivesTerm,     // a proposal for one term is accepted in a later one
   kRetriedAfterSnapshot,     // a proposal that a snapshot may contain is proposed again
+  kCheckpointWaitsForWal,    // a checkpoint waits for an entry that comes after its own
+  kCheckpointPausesForEver,  // a paced checkpoint never goes on
+  kStopWaitsForStore,        // a stop waits without a limit for an entry that is not committed
 };
 
 }  // namespace keelson::core

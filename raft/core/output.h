@@ -37,8 +37,8 @@ struct ReadState {
 //     snapshot only if it is needed, and only after all delivered entries are applied.
 //   4 Append `entries` to the log on disk, replacing any from the same index on, then `state`. If
 //     `sync` is set, both must be durable before step 5.
-//   5 Call Raft::report_saved(mark), then send `messages_after_save`, which vouch for the saved
-//     state. They include vote requests.
+//   5 Send `messages_after_save`, which vouch for the saved state and include vote requests. Call
+//     Raft::report_saved(mark), at the latest before Raft gets a response to one of them.
 //   6 Apply the committed entries in order. Raft::log() holds them until Raft::compact_log().
 //   7 Serve each of `reads` once its index is applied.
 //
@@ -53,13 +53,13 @@ struct Output {
   std::optional<Snapshot> snapshot;
   std::vector<Entry> entries;
   std::optional<HardState> state;  // set if it changed
-  bool sync = false;
+  bool sync = false;  // also set with nothing new, to test the disk in a trial election
   SaveMark mark;
   std::vector<Message> messages_after_save;
   Index committed_from, committed_to;  // inclusive; empty if from > to
   std::vector<ReadState> reads;
 
-  bool needs_save() const { return snapshot || !entries.empty() || state; }
+  bool needs_save() const { return snapshot || !entries.empty() || state || sync; }
 };
 
 }  // namespace keelson::core

@@ -248,8 +248,8 @@ Output Raft::output() {
   HardState state{term_, vote_, std::max(commit_, prev_hard_state_.commit)};
   if (role() == Role::kLeader && members_.sole_voter(config_.self)) state.commit = last.index;
   if (KEELSON_INJECTED(has_bug(InjectedBug::kVoteForgotten))) state.vote = MemberId();
-  out.sync = !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
-             state.vote != prev_hard_state_.vote;
+  out.sync |= !out.entries.empty() || out.snapshot || state.term != prev_hard_state_.term ||
+              state.vote != prev_hard_state_.vote;
   if (state != prev_hard_state_) out.state = prev_hard_state_ = state;
   const auto unsynced = std::ranges::upper_bound(conf_changes_, saved_state_.commit);
   out.sync |= out.state && unsynced != conf_changes_.end() && *unsynced <= state.commit;

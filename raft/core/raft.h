@@ -10,6 +10,7 @@
 //   proposals.cc    proposals and ReadIndex requests
 //   snapshots.cc    snapshots and stored entries for followers that need compacted entries
 //   membership.cc   configuration changes and leadership transfer
+//   trial.cc        trial elections, which show whether a transfer would succeed
 //
 // Not thread-safe. Messages from peers are validated and cannot violate a local invariant.
 #pragma once
@@ -17,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -88,6 +90,10 @@ class Raft {
   void step_down();
   // While set, this member votes and appends but starts no election. It steps down first.
   void set_ineligible(bool ineligible);
+  // Begins a trial election, or repeats its requests. It changes no term and no vote. Returns false
+  // unless this member follows a leader and could campaign. A change of the role ends the trial.
+  bool run_trial();
+  void end_trial();
 
   // --- Reports from the driver ---
 
@@ -127,6 +133,8 @@ class Raft {
   bool waits_for_save() const;
   // Whether propose() would append or forward.
   bool accepts_proposals() const;
+  // Whether a quorum without the leader has synced its disks and responded in the current trial.
+  bool won_trial() const;
   const Log& log() const { return log_; }
   const Members& members() const { return members_; }
   const Config& config() const { return config_; }
@@ -134,10 +142,14 @@ class Raft {
   const Progress* progress(MemberId member) const;
 
  private:
-  struct Follower {};
+  struct Follower {
+    std::optional<std::set<MemberId>> trial;  // the voters that have responded in it
+  };
   struct Candidate {
     bool pre_vote = false;  // in the PreVote phase, before the term is incremented
     std::map<MemberId, bool> votes;
+    // In the PreVote phase after an election of this term has timed out: who voted for this member.
+    std::set<MemberId> earlier_votes;
   };
   struct Leader {
     std::map<MemberId, Progress> peers;
@@ -169,6 +181,7 @@ class Raft {
   bool can_campaign() const;
   void become_candidate(CampaignType type);
   void record_vote(MemberId from, bool granted);
+  void record_late_vote(MemberId from);
   void become_leader();
   void handle_vote_request(const Message& message);
   void handle_vote_response(const Message& message);
@@ -204,6 +217,9 @@ class Raft {
   // --- membership.cc ---
   void handle_timeout_now(const Message& message);
   void maybe_send_timeout_now(Leader& leader);
+
+  // --- trial.cc ---
+  void record_trial_response(MemberId from);
 
   const Config config_;
   base::Random& random_;

@@ -119,8 +119,9 @@ RaftMember& RaftScript::member(Words& words) {
 }
 
 bool RaftScript::ask(const std::string& verb, Words& words) {
-  static const std::set<std::string> kVerbs = {"tick", "campaign", "propose", "change",
-                                               "read", "transfer", "compact", "unreachable"};
+  static const std::set<std::string> kVerbs = {"tick",  "campaign", "propose", "change",
+                                               "read",  "transfer", "compact", "unreachable",
+                                               "trial", "won"};
   if (!kVerbs.contains(verb)) return false;
   RaftMember& asked = member(words);
   core::Raft& raft = asked.raft();
@@ -146,6 +147,8 @@ bool RaftScript::ask(const std::string& verb, Words& words) {
   if (verb == "read") asked.read(script_number(words));
   if (verb == "transfer" && !raft.transfer_leadership(MemberId(script_number(words))))
     out_ += "refused\n";
+  if (verb == "trial" && !raft.run_trial()) out_ += "refused\n";
+  if (verb == "won") out_ += raft.won_trial() ? "won\n" : "not won\n";
   if (verb == "compact") asked.compact(Index(script_number(words)));
   if (verb == "unreachable") raft.report_unreachable(MemberId(script_number(words)));
   work(asked);

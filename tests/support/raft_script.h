@@ -12,6 +12,8 @@
 //   change N add|learner|remove M
 //   read N ID
 //   transfer N M
+//   trial N                        N begins a trial election, or repeats its requests
+//   won N                          whether it has won that
 //   compact N INDEX
 //   unreachable N M                N hears that messages to M may be lost
 //   crash N                        what was not saved is lost
