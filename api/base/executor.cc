@@ -1,5 +1,6 @@
 #include "api/base/executor.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/check.h"
@@ -7,7 +8,7 @@
 namespace keelson::base {
 
 namespace {
-thread_local const Executor* executor_of_thread = nullptr;
+thread_local const Executor* executor_of_job = nullptr;
 }  // namespace
 
 Executor::Executor(Threads& threads, const Clock& clock, Options options)
@@ -18,15 +19,13 @@ Executor::Executor(Threads& threads, const Clock& clock, Options options)
 bool Executor::post(const Schedule& schedule, Job job) {
   Lock lock(mutex_);
   const bool full = !schedule.urgent && unfinished() >= options_.max_threads + options_.max_queued;
-  if (stopped_ || full || options_.run_inline) {
-    const JobStatus status = stopped_ ? JobStatus::kStopped
-                             : full   ? JobStatus::kQueueFull
-                                      : JobStatus::kRun;
+  if (stopped_ || full) {
+    const JobStatus status = stopped_ ? JobStatus::kStopped : JobStatus::kQueueFull;
     lock.unlock();
     std::move(job)(status);
-    return status == JobStatus::kRun;
+    return false;
   }
-  Queued queued{std::move(job), std::nullopt, std::nullopt};
+  Queued queued{std::move(job), std::nullopt, std::nullopt, schedule.urgent};
   if (options_.newest_first_after && !schedule.urgent)
     queued.overdue = clock_.now() + schedule.delay + *options_.newest_first_after;
   if (schedule.timeout) queued.deadline = clock_.now() + *schedule.timeout;
@@ -37,35 +36,69 @@ bool Executor::post(const Schedule& schedule, Job job) {
   } else {
     queue_.push_back(std::move(queued));
   }
-  if (unfinished() > workers_.size() && workers_.size() < options_.max_threads)
-    workers_.push_back(threads_.start(options_.name, [this] { run(); }));
-  wake_.notify_one();
+  if (unfinished() > workers_.size() && workers_.size() < options_.max_threads) add_worker();
+  if (Worker* idle = take_idle_worker()) idle->wake();
   return true;
 }
 
-void Executor::stop() {
-  KEELSON_CHECK(executor_of_thread != this, "a job cannot wait for its own end");
-  std::vector<std::unique_ptr<Thread>> workers;  // joined after the lock is released
-  const Lock lock(mutex_);
-  stopped_ = true;
-  workers.swap(workers_);
-  wake_.notify_all();
+void Executor::add_worker() {
+  const auto its_step = [this, index = workers_.size()] { return step(index); };
+  workers_.push_back(std::make_unique<Worker>(threads_, options_.name, its_step));
+  workers_.back()->start();
 }
 
-bool Executor::wait_for_job(Lock& lock) {
-  for (;;) {
-    const size_t queued = queue_.size();
-    while (!delayed_.empty() && (stopped_ || delayed_.begin()->first <= clock_.now()))
-      queue_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
-    // The other idle threads may be waiting without a time limit.
-    if (queue_.size() > queued || (!queue_.empty() && !delayed_.empty())) wake_.notify_all();
-    if (!queue_.empty() || stopped_) return !queue_.empty();
-    if (delayed_.empty()) {
-      lock.wait(wake_);
-    } else {
-      lock.wait_for(wake_, delayed_.begin()->first - clock_.now());
-    }
+// The one that became idle last, whose caches are warmest.
+Worker* Executor::take_idle_worker() {
+  if (idle_.empty()) return nullptr;
+  Worker* worker = workers_[idle_.back()].get();
+  idle_.pop_back();
+  return worker;
+}
+
+void Executor::stop() {
+  KEELSON_CHECK(executor_of_job != this, "a job cannot wait for its own end");
+  Lock lock(mutex_);
+  stopped_ = true;
+  std::deque<Queued> unstarted = std::exchange(queue_, {});
+  for (auto& [due, queued] : std::exchange(delayed_, {})) unstarted.push_back(std::move(queued));
+  std::vector<std::unique_ptr<Worker>> workers = std::exchange(workers_, {});
+  lock.unlock();
+  workers.clear();  // first, since the jobs of one thread must not overlap
+  for (Queued& queued : unstarted) call(std::move(queued.job), JobStatus::kStopped);
+}
+
+// Runs one job.
+Duration Executor::step(size_t worker) {
+  const Duration held_back = options_.hold_back ? options_.hold_back() : Duration::zero();
+  Lock lock(mutex_);
+  if (stopped_) return Worker::kWhenWoken;
+  std::erase(idle_, worker);
+  queue_due_jobs();
+  if (queue_.empty()) return go_idle(worker, Duration::zero());
+  if (held_back > Duration::zero() && !queue_.front().urgent) return go_idle(worker, held_back);
+  Queued next = take_next();
+  ++running_;
+  // This job may take long. Another worker has to start the rest, or to watch their delays.
+  if (!queue_.empty() || !delayed_.empty()) {
+    if (Worker* idle = take_idle_worker()) idle->wake();
   }
+  lock.unlock();
+  call(std::move(next.job), has_passed(next.deadline) ? JobStatus::kExpired : JobStatus::kRun);
+  lock.lock();
+  --running_;
+  return Worker::kAtOnce;
+}
+
+Duration Executor::go_idle(size_t worker, Duration held_back) {
+  idle_.push_back(worker);
+  Duration idle = held_back > Duration::zero() ? held_back : Worker::kWhenWoken;
+  if (!delayed_.empty()) idle = std::min(idle, delayed_.begin()->first - clock_.now());
+  return idle;
+}
+
+void Executor::queue_due_jobs() {
+  while (!delayed_.empty() && delayed_.begin()->first <= clock_.now())
+    queue_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
 }
 
 Executor::Queued Executor::take_next() {
@@ -76,21 +109,12 @@ Executor::Queued Executor::take_next() {
   return next;
 }
 
-void Executor::run() {
-  executor_of_thread = this;
-  Lock lock(mutex_);
-  while (wait_for_job(lock)) {
-    Queued next = take_next();
-    JobStatus status = stopped_ ? JobStatus::kStopped : JobStatus::kRun;
-    ++running_;
-    lock.unlock();
-    if (status == JobStatus::kRun && has_passed(next.deadline)) status = JobStatus::kExpired;
-    std::move(next.job)(status);
-    next.job = nullptr;  // its destructor may post
-    if (options_.after_job) options_.after_job();
-    lock.lock();
-    --running_;
-  }
+void Executor::call(Job job, JobStatus status) const {
+  const Executor* const outer = std::exchange(executor_of_job, this);
+  std::move(job)(status);
+  job = nullptr;  // its destructor may post
+  if (options_.after_job) options_.after_job();
+  executor_of_job = outer;
 }
 
 }  // namespace keelson::base

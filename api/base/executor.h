@@ -6,7 +6,6 @@
 // are called with kStopped.
 #pragma once
 
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -21,6 +20,7 @@
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
 #include "api/base/threads.h"
+#include "api/base/worker.h"
 
 namespace keelson::base {
 
@@ -42,12 +42,14 @@ class Executor {
   struct Options {
     std::string name;  // of the threads; at most 15 bytes
     size_t max_threads = 1;
-    size_t max_queued = kUnlimited;  // jobs that wait for a thread
-    bool run_inline = false;  // for simulations: post() runs the job, without delay or thread
+    size_t max_queued = kUnlimited;             // jobs that wait for a thread
     std::function<void()> after_job = nullptr;  // on the job's thread, once the job is destroyed
     // Once the oldest job has waited longer, the newest starts first: under overload, only its
     // caller is likely to wait for the result.
     std::optional<Duration> newest_first_after = std::nullopt;
+    // Asked before a job starts, without a lock. If the result is positive, only urgent jobs start
+    // until it is asked again after that time.
+    std::function<Duration()> hold_back = nullptr;
   };
   struct Schedule {
     Duration delay{0};                               // before the job joins the queue
@@ -72,12 +74,16 @@ class Executor {
     Job job;
     std::optional<MonotonicTime> deadline;
     std::optional<MonotonicTime> overdue;  // by Options::newest_first_after
+    bool urgent = false;
   };
 
-  void run();
-  // False once no job is left after stop().
-  bool wait_for_job(Lock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Duration step(size_t worker);
+  Duration go_idle(size_t worker, Duration held_back) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void queue_due_jobs() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void add_worker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  Worker* take_idle_worker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Queued take_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void call(Job job, JobStatus status) const;
   bool has_passed(std::optional<MonotonicTime> time) const { return time && clock_.now() > *time; }
   size_t unfinished() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return running_ + queue_.size() + delayed_.size();
@@ -87,10 +93,10 @@ class Executor {
   const Clock& clock_;
   const Options options_;
   Mutex mutex_;
-  std::condition_variable wake_;
   std::deque<Queued> queue_ ABSL_GUARDED_BY(mutex_);
   std::multimap<MonotonicTime, Queued> delayed_ ABSL_GUARDED_BY(mutex_);
-  std::vector<std::unique_ptr<Thread>> workers_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::unique_ptr<Worker>> workers_ ABSL_GUARDED_BY(mutex_);
+  std::vector<size_t> idle_ ABSL_GUARDED_BY(mutex_);  // workers that found no job to start
   size_t running_ ABSL_GUARDED_BY(mutex_) = 0;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };

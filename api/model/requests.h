@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "api/base/ids.h"
+#include "api/base/requester.h"
 #include "api/model/caller.h"
 #include "api/model/key_range.h"
 
@@ -178,6 +179,9 @@ struct Command {
   std::unique_ptr<std::string> storage;
   Body body;
   Caller caller;
+  // The client's call, which the log does not store. Null: the command is wanted until it times
+  // out.
+  std::shared_ptr<const base::Requester> requester = nullptr;
 };
 
 }  // namespace keelson::model

@@ -99,6 +99,9 @@ class LogListener {
   // After kUnknown a proposal may still be delivered, with its ID.
   virtual void on_failed(std::span<const ProposalId> proposals, AppendFailure why) = 0;
   virtual void on_leadership(const Leadership& leadership) = 0;
+  // False once nobody waits for the proposal, as after its client has given up. The log may then
+  // refuse it, unless it may already be in the log.
+  virtual bool is_awaited(ProposalId /*proposal*/) { return true; }
 
   // The rest is for logs that save checkpoints, so that they can drop old entries.
 

@@ -54,7 +54,8 @@ struct NativeOptions {
   uint64_t checkpoint_bytes = uint64_t{64} << 20;
   // Also at the first start, at a stop, and by CheckpointSchedule. Off in tests of WAL replay.
   bool keep_database_current = true;
-  // This much of the database file may always be unused. It also scales the steps of reclaiming.
+  // This much of the database file may always be unused. It also scales the steps of
+  // reclaiming, and those of a paced checkpoint.
   uint64_t file_slack_bytes = uint64_t{24} << 20;
   uint64_t quota_bytes = 0;  // the database file is kept below it if possible; 0: none
   size_t min_evicted_value_bytes = backends::kMinEvictedValueBytes;
@@ -72,8 +73,6 @@ struct NativeOptions {
   uint64_t append_bytes = uint64_t{1} << 20;     // of entries in one message; one may have more
   // Seeds the randomized election timeout, so it should differ between members.
   uint64_t seed = 1;
-  // Starts no threads; the caller drives the log with step().
-  bool stepped = false;
   // Acknowledges before the sync: loses data, and exists to show that the tests notice.
   bool acknowledge_before_sync = false;
   core::InjectedBug injected_bug = core::InjectedBug::kNone;  // likewise
@@ -104,8 +103,7 @@ struct NativeParts {
   base::Registry& metrics;
   crypt::KeyManager* key_manager = nullptr;  // null: nothing is encrypted
   Connect connect = nullptr;  // null: there are no other members, nor can any be added
-  // Lets time pass while start() waits for a repair; false ends the wait. Null: it sleeps, and a
-  // stepped log does not repair at the start.
+  // Lets time pass while start() waits for a repair; false ends the wait. Null: it sleeps.
   std::function<bool(base::Duration)> pass_time = nullptr;
   CheckForce check_force = nullptr;  // null: the peers are not asked
 };

@@ -39,7 +39,7 @@ func defragment(r *round) {
 	m := r.anyone()
 	r.retry(m.Name+" defragments", func(ctx context.Context) error {
 		_, err := m.maintenance.Defragment(ctx, &pb.DefragmentRequest{})
-		if r.tightVolume && r.fileIsShared() && strings.Contains(fmt.Sprint(err), "failed to reclaim space") {
+		if r.tightVolume && r.foreignReader && strings.Contains(fmt.Sprint(err), "failed to reclaim space") {
 			return nil // no copy fits, and a reader forbids working in place
 		}
 		return err

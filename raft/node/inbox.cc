@@ -22,16 +22,17 @@ bool replace_heartbeat(std::vector<core::Message>& queue, core::Message& message
 }
 }  // namespace
 
-// Each input may wake the thread, since the batch of an earlier one may end much later.
+bool Inputs::empty() const {
+  return messages.size() + tasks.size() + proposals.size() + reads.size() == 0;
+}
+
 template <class Add>
 void Inbox::put(Add add) {
-  bool was_waiting = false;
   {
     base::Lock lock(mutex_);
     add(inputs_);
-    was_waiting = waiting_;
   }
-  if (was_waiting) signal_->wake_after_batch();
+  on_input_();
 }
 
 void Inbox::propose(std::vector<Proposal> proposals) {
@@ -45,7 +46,6 @@ void Inbox::propose(std::vector<Proposal> proposals) {
 }
 
 void Inbox::receive(core::Message message) {
-  // Peers keep sending after close(), so accepting their messages would prevent shutdown.
   put([&](Inputs& inputs) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!closed_ && !replace_heartbeat(inputs.messages, message))
       inputs.messages.push_back(std::move(message));
@@ -64,35 +64,15 @@ void Inbox::run(Task task) {
 }
 
 void Inbox::close() {
-  {
-    base::Lock lock(mutex_);
-    closed_ = true;
-    waiting_ = false;
-  }
-  signal_->wake();
-}
-
-bool Inbox::empty() {
   base::Lock lock(mutex_);
-  return inputs_.empty();
+  closed_ = true;
 }
 
-bool Inbox::wait(Inputs& inputs, std::optional<base::Duration> timeout) {
+void Inbox::take(Inputs& inputs) {
   KEELSON_CHECK(inputs.empty(), "the previous inputs must be consumed first");
   base::Lock lock(mutex_);
-  const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    waiting_ = inputs_.empty() && !closed_;
-    return !waiting_;
-  };
-  if (!timeout) {
-    while (!ready()) lock.wait(signal_->changed);
-  } else if (!ready() && *timeout > base::Duration::zero()) {
-    lock.wait_for(signal_->changed, *timeout, ready);
-  }
-  waiting_ = false;
   std::swap(inputs, inputs_);
   queued_reads_.store(0, std::memory_order_relaxed);
-  return !closed_ || !inputs.empty();
 }
 
 }  // namespace keelson::node

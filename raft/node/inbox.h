@@ -2,28 +2,17 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <memory>
-#include <optional>
-#include <string>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "api/base/clock.h"
 #include "api/base/mutex.h"
-#include "api/base/wake_batch.h"
 #include "raft/core/message.h"
-#include "raft/node/proposal_tracker.h"
+#include "raft/node/proposal.h"
 #include "raft/node/read_index_queue.h"
 
 namespace keelson::node {
-
-struct Proposal {
-  ProposalId id = 0;
-  core::EntryType type = core::EntryType::kNormal;
-  std::string data;
-  Term only_in = Term();  // if set, refused unless this member is the leader in that term
-};
 
 using Task = absl::AnyInvocable<void() &&>;  // runs on the node's thread
 
@@ -32,14 +21,15 @@ struct Inputs {
   std::vector<Task> tasks;
   std::vector<Proposal> proposals;
   std::vector<ReadDone> reads;
-  bool empty() const {
-    return messages.empty() && tasks.empty() && proposals.empty() && reads.empty();
-  }
+  bool empty() const;
 };
 
-// Thread-safe. Only wait() blocks.
+// Thread-safe and non-blocking.
 class Inbox {
  public:
+  // `on_input` has the node's thread call take(). It is called after each input, without a lock.
+  explicit Inbox(std::function<void()> on_input) : on_input_(std::move(on_input)) {}
+
   void propose(std::vector<Proposal> proposals);
   void receive(core::Message message);
   void read(ReadDone done);
@@ -47,30 +37,23 @@ class Inbox {
   // those whose clients have given up.
   bool reads_full() const { return queued_reads_.load(std::memory_order_relaxed) >= kMaxReads; }
   void run(Task task);
-  // Makes wait() return false once the queue is drained.
+  // Has the node's thread look at its state, without an input.
+  void wake() const { on_input_(); }
+  // Drops messages from now on. Peers keep sending, so a shutdown could never drain the queue.
   void close();
 
-  bool empty();
-
-  // Blocks until there is input or `timeout` expires, then moves everything queued to `inputs`.
-  // REQUIRES: `inputs` is empty.
-  bool wait(Inputs& inputs, std::optional<base::Duration> timeout);
+  // Moves everything that is queued to `inputs`. REQUIRES: `inputs` is empty.
+  void take(Inputs& inputs);
 
  private:
   static constexpr size_t kMaxReads = 100'000;
 
-  struct Signal final : base::Wakeable {
-    void wake() override { changed.notify_one(); }
-    std::condition_variable changed;
-  };
-
   template <class Add>
   void put(Add add);
 
+  const std::function<void()> on_input_;
   base::Mutex mutex_;
-  const std::shared_ptr<Signal> signal_ = std::make_shared<Signal>();
   Inputs inputs_ ABSL_GUARDED_BY(mutex_);
-  bool waiting_ ABSL_GUARDED_BY(mutex_) = false;  // wait() needs a notification
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
   std::atomic<size_t> queued_reads_{0};  // written under mutex_
 };

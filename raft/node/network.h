@@ -86,6 +86,10 @@ class Inbound {
   virtual void on_state_wanted(MemberId, Index, base::Done<absl::Status> done) {
     std::move(done)(absl::UnimplementedError("this member sends no state"));
   }
+  // The answer to Network::ask_for_trial(), from the leader of the term.
+  virtual void on_trial_wanted(Term, base::Done<absl::Status> done) {
+    std::move(done)(absl::UnimplementedError("this member runs no trial elections"));
+  }
 };
 
 // Thread-safe and non-blocking. Messages may be lost, delayed, duplicated or reordered, except that
@@ -127,6 +131,12 @@ class Network {
   // Makes the peer send a snapshot at the index or later to this member's registered URLs, with
   // kRepairContext. OK once it has begun.
   virtual void ask_for_state(const std::vector<std::string>&, Index,
+                             base::Done<absl::Status> done) {
+    std::move(done)(absl::UnimplementedError("this network carries only Raft"));
+  }
+  // Makes a follower of this member run a trial election (raft/core/trial.cc) in the term. OK if it
+  // wins. The duration is the longest that the trial may take.
+  virtual void ask_for_trial(const std::vector<std::string>&, Term, base::Duration,
                              base::Done<absl::Status> done) {
     std::move(done)(absl::UnimplementedError("this network carries only Raft"));
   }

@@ -10,6 +10,12 @@ namespace keelson::node {
 
 namespace {
 constexpr base::MonotonicTime kForever{base::Duration::max()};
+
+void add_ids(const std::vector<OwnBatch>& batches, std::vector<ProposalId>& ids) {
+  for (const OwnBatch& batch : batches) {
+    for (const Proposal& proposal : batch.proposals) ids.push_back(proposal.id);
+  }
+}
 }  // namespace
 
 Node::Node(const NodeOptions& options, core::RestoredState restored, NodeDependencies deps)
@@ -19,66 +25,78 @@ Node::Node(const NodeOptions& options, core::RestoredState restored, NodeDepende
       raft_(options.raft, std::move(restored), deps.random),
       now_(deps.clock.now()),
       last_tick_(now_),
-      reads_(deps.random.next(), options.raft.injected_bug) {
+      admission_({.held_append_bytes = options.kept_bytes, .resume_bytes = options.resume_bytes},
+                 deps.storage),
+      reads_(deps.random.next(), options.raft.injected_bug),
+      trials_(options.request_timeout, options.election_timeout()) {
   KEELSON_CHECK(options.raft.self != MemberId(), "a node needs a member ID");
   KEELSON_CHECK(options.tick > base::Duration::zero(), "the heartbeat interval must be positive");
 }
 
-bool Node::suspended() const {
-  return disk_full() && !raft_.members().sole_voter(raft_.config().self) &&
-         !KEELSON_INJECTED(options_.raft.injected_bug == core::InjectedBug::kFullDiskIgnored);
-}
-
 bool Node::clients_wait_for_disk() const {
-  return held_up_since_ || (storage_behind_ && !(queued_.empty() && held_proposals_.empty()));
+  return held_up_since_.has_value() || admission_.proposals_wait_for_disk();
 }
 
 bool Node::is_only_member() const {
   const core::Members& members = raft_.members();
-  return raft_.role() == core::Role::kLeader && members.learners().empty() &&
-         members.sole_voter(raft_.config().self);
+  if (!leads() || !members.learners().empty()) return false;
+  return members.sole_voter(raft_.config().self);
 }
 
 std::optional<base::MonotonicTime> Node::next_wakeup() const {
-  if (failed_ || (is_only_member() && !disk_full())) return std::nullopt;
+  if (stopped_) return std::nullopt;
+  // The only member ticks just to find out when its disk has space again.
+  if (is_only_member() && !disk_full()) return std::nullopt;
   return last_tick_ + options_.tick;
 }
 
 void Node::process(Inputs& inputs) {
   now_ = deps_.clock.now();
   report_saved();
+
   // Messages go first, so that a queued heartbeat resets the election timer before it expires.
-  step_messages(inputs.messages);
+  for (core::Message& message : inputs.messages) receive(message);
+  inputs.messages.clear();
   tick();
   for (Task& task : inputs.tasks) std::move(task)();
   inputs.tasks.clear();
   for (ReadDone& read : inputs.reads) reads_.add(std::move(read), now_);
   inputs.reads.clear();
-  resume_waiting();
-  propose_in_batches(inputs.proposals);
-  drain_output();
-  while (resume_waiting()) drain_output();
+  release_held_inputs();
+  propose_all(inputs.proposals);
+  trials_.update(raft_, now_);
+
+  // Output may end a wait: a save that is done at once, or a commit.
+  do {
+    drain_output();
+  } while (release_held_inputs());
+
   if (suspended()) [[unlikely]] {
     raft_.step_down();
     drain_output();
     reads_.expire(kForever);
   }
   expire_requests();
-  const bool proposals_wait = !queued_.empty() || !held_proposals_.empty();
-  if (!failed_ && (proposals_wait || raft_.waits_for_save())) deps_.storage.wake_when_saved();
+  if (stopped_) return;
+  if (admission_.proposals_wait() || raft_.waits_for_save()) deps_.storage.wake_when_saved();
 }
 
 void Node::stop() {
-  failed_ = true;
-  for (; !queued_.empty(); pop_queued()) {
-    for (const Proposal& proposal : *queued_.front().batch)
-      failed_proposals_.unknown.push_back(proposal.id);
-  }
+  stopped_ = true;
+  add_ids(admission_.expire(kForever), failed_proposals_.unknown);
   proposals_.abandon_all(failed_proposals_);
   notify_failed_proposals();
   reads_.expire(kForever);
+  trials_.finish(raft_, absl::UnavailableError("this member is stopping"));
   for (Transfer& each : std::exchange(transfers_, {}))
     std::move(each.done)(TransferResult::kTimeout);
+}
+
+void Node::fail(const absl::Status& cause) {
+  KEELSON_CHECK(!cause.ok(), "a failure has a cause");
+  stopped_ = true;
+  proposals_.abandon_all(failed_proposals_);
+  deps_.application.on_fatal_error(cause);
 }
 
 // --- Raft's output ---
@@ -87,44 +105,64 @@ void Node::drain_output() {
   do {
     reads_.maybe_send_request(raft_, now_);
   } while (handle_output());
-  unsaved_entries_ = 0;
-  unsaved_bytes_ = 0;
+  admission_.close_batch();
+  batch_space_.release();
   notify_failed_proposals();
-  if (failed_) return;
-  held_up_since_ = held_up_since_.value_or(now_);
-  if (raft_.applied_index() == raft_.commit()) held_up_since_.reset();
+  if (stopped_) return;
+  if (raft_.applied_index() == raft_.commit()) {
+    held_up_since_.reset();
+  } else if (!held_up_since_) {
+    held_up_since_ = now_;
+  }
   notify_leadership();
   complete_transfers();
   compact_log();
 }
 
-// Handles one core::Output. Returns false if there is nothing more to do.
+void Node::drain_large_batch() {
+  const auto proposed_bytes = static_cast<uint64_t>(batch_space_.bytes());
+  if (std::max(admission_.open_batch_bytes(), proposed_bytes) >= kMaxBatchBytes) drain_output();
+}
+
+// Handles one core::Output. Returns false if it was empty, or the node has stopped.
 bool Node::handle_output() {
-  if (failed_) return false;
+  if (stopped_) return false;
   core::Output output = raft_.output();
   if (!output.fatal_error.empty()) {
-    fail(output.fatal_error);
+    fail(absl::DataLossError(output.fatal_error));
     return false;
   }
-  const bool saves = output.needs_save() || !output.messages_after_save.empty(),
-             sends = !output.messages.empty();
-  send(std::move(output.messages));
-  if (saves) save(output);
-  if (failed_) return false;
-  const bool applies = output.committed_from <= output.committed_to;
-  if (applies) deliver_committed(output.committed_from, output.committed_to);
-  for (const core::ReadState& read : output.reads) reads_.handle_response(read);
-  return saves || sends || applies || !output.reads.empty();
+  bool had_work = false;
+  if (!output.messages.empty()) {
+    send(std::move(output.messages));
+    had_work = true;
+  }
+  if (output.needs_save() || !output.messages_after_save.empty()) {
+    save(output);
+    if (stopped_) return false;
+    had_work = true;
+  }
+  if (output.committed_from <= output.committed_to) {
+    deliver_committed(output.committed_from, output.committed_to);
+    had_work = true;
+  }
+  for (const core::ReadState& read : output.reads) {
+    reads_.handle_response(read);
+    had_work = true;
+  }
+  return had_work;
 }
 
 void Node::save(core::Output& output) {
-  KEELSON_CHECK(!output.state || output.state->term >= state_.term,
-                "the saved term never decreases");
-  if (output.state) state_ = *output.state;
+  if (output.state) {
+    KEELSON_CHECK(output.state->term >= state_.term, "the saved term never decreases");
+    state_ = *output.state;
+  }
   if (output.snapshot) {
     // Later entries may be committed too, but are not on the disk yet.
     const core::HardState state{state_.term, state_.vote, output.snapshot->index};
-    if (!deps_.application.install(*output.snapshot, state)) return fail("");
+    const absl::Status installed = deps_.application.install(*output.snapshot, state);
+    if (!installed.ok()) return fail(installed);
     if (!KEELSON_INJECTED(options_.raft.injected_bug == core::InjectedBug::kRetriedAfterSnapshot))
       proposals_.on_snapshot();
   }
@@ -134,21 +172,20 @@ void Node::save(core::Output& output) {
 }
 
 void Node::report_saved() {
-  if (failed_) return;
-  if (deps_.storage.failed()) return fail("");
+  if (stopped_) return;
+  if (const absl::Status failure = deps_.storage.failure(); !failure.ok()) return fail(failure);
   if (const auto mark = deps_.storage.take_saved()) raft_.report_saved(*mark);
 }
 
 void Node::send(std::vector<core::Message> messages) {
-  if (messages.empty()) return;
   for (core::Message& message : messages) {
-    if (message.type == core::MessageType::kSnapshot) {
+    if (message.type == core::MessageType::kSnapshot)
       deps_.application.on_snapshot_needed(std::exchange(message, {}));
-    }
   }
   std::erase_if(messages, [](const core::Message& message) {
     return message.type == core::MessageType::kNone;
   });
+  if (leader_mode() == LeaderMode::kSilent) return;  // to Raft, the network has lost them
   if (deps_.network != nullptr && !messages.empty()) deps_.network->send(std::move(messages));
 }
 
@@ -166,7 +203,7 @@ void Node::deliver_committed(Index from, Index to) {
       failed_proposals_.refused.push_back(std::exchange(id, 0));
     committed_.push_back({&entry, id});
   }
-  queue_lost_proposals(raft_.log().at(to).term);
+  retry_lost_proposals(raft_.log().at(to).term);
   deps_.application.on_committed(committed_);
   raft_.report_applied(to);
 }
@@ -186,15 +223,18 @@ void Node::notify_failed_proposals() {
   deps_.application.on_proposals_failed(std::exchange(failed_proposals_, {}));
 }
 
+// Lease renewals are such reads, and only a store that is told that it leads lets leases expire.
+bool Node::serves_reads() const {
+  KEELSON_CHECK(leads(), "only a leader confirms reads");
+  if (leader_mode() == LeaderMode::kSilent) return false;
+  const bool has_earlier_terms = raft_.log().term(raft_.applied_index()) == raft_.term();
+  if (!has_earlier_terms) return false;
+  const base::Duration held_up_for = now_ - held_up_since_.value_or(now_);
+  return held_up_for < options_.election_timeout();
+}
+
 void Node::notify_leadership() {
-  MemberId leader = raft_.leader();
-  // Lease renewals wait for committed entries, so leases must not expire meanwhile.
-  const bool overdue =
-      now_ - held_up_since_.value_or(now_) >= options_.raft.election_ticks * options_.tick;
-  if (leader == raft_.config().self &&
-      (overdue || raft_.log().term(raft_.applied_index()) != raft_.term())) {
-    leader = MemberId();
-  }
+  const MemberId leader = leads() && !serves_reads() ? MemberId() : raft_.leader();
   if (leader == notified_leader_ && raft_.term() == notified_term_) return;
   notified_leader_ = leader;
   notified_term_ = raft_.term();
@@ -214,16 +254,10 @@ void Node::expire_requests() {
   const base::MonotonicTime cutoff{now_.since_start - options_.request_timeout};
   reads_.expire(cutoff);
   proposals_.expire(cutoff, failed_proposals_);
-  // Clients take a refusal for the lack of a leader.
-  auto& failed =
-      raft_.leader() == MemberId() ? failed_proposals_.refused : failed_proposals_.unknown;
-  while (!queued_.empty() && queued_.front().since < cutoff) {
-    for (const Proposal& proposal : *queued_.front().batch) failed.push_back(proposal.id);
-    pop_queued();
-  }
-  for (std::deque<HeldMessage>* held : {&held_appends_, &held_proposals_}) {
-    while (!held->empty() && held->front().since < cutoff) held->pop_front();
-  }
+  // These are in no log. But clients take a refusal for the lack of a leader.
+  const bool has_leader = raft_.leader() != MemberId();
+  add_ids(admission_.expire(cutoff),
+          has_leader ? failed_proposals_.unknown : failed_proposals_.refused);
   std::erase_if(transfers_, [&](Transfer& each) {
     const bool expired = each.since < cutoff;
     if (expired) std::move(each.done)(TransferResult::kTimeout);
@@ -236,25 +270,20 @@ void Node::expire_requests() {
 // catch up.
 void Node::compact_log() {
   const core::Log& log = raft_.log();
-  const Index applied =
+  const Index replaceable =
       std::min({raft_.applied_index(), raft_.saved_index(), deps_.application.applied()});
-  const uint64_t kept = is_only_member() ? 0 : options_.kept_entries;
+  const uint64_t kept_entries = is_only_member() ? 0 : options_.kept_entries;
   size_t entries = log.size();
   uint64_t bytes = log.bytes();
   Index last = log.before().index;
-  while (last < applied && (entries > kept || bytes > options_.kept_bytes)) {
+  while (last < replaceable) {
+    if (entries <= kept_entries && bytes <= options_.kept_bytes) break;
     last = last.next();
     bytes -= log.at(last).data.size();
     --entries;
   }
   if (last > log.before().index) raft_.compact_log(last);
   log_full_ = bytes > options_.kept_bytes;
-}
-
-void Node::fail(const std::string& reason) {
-  failed_ = true;
-  proposals_.abandon_all(failed_proposals_);
-  deps_.application.on_fatal_error(reason);
 }
 
 }  // namespace keelson::node

@@ -1,28 +1,37 @@
 // Drives one member's Raft: feeds it inputs, then saves, sends and delivers its output.
 //
+//   admission.h         which inputs Raft gets now, which wait, and which are rejected
+//   proposal_tracker.h  what has become of this member's proposals
+//   read_index_queue.h  its linearizable reads
+//   trial_requests.h    the trial elections that its leader has asked for
+//
 // It does not wait for saves (docs/decisions/0023-slow-disks.md). Entries for which the storage has
-// no room yet wait here, up to the request timeout, while all other input is handled.
+// no room yet wait up to the request timeout, while all other input is handled.
 //
 // A member whose disk is full is suspended until there is space: it steps down, ignores the other
 // members and fails its requests. A sole voter has no successor, so it only rejects writes.
+//
+// This member's proposals reach Raft in the order of their arrival, also after a leader has lost
+// some of them. One that has waited is not proposed if its client has given up.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
-#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/random.h"
 #include "raft/core/raft.h"
+#include "raft/node/admission.h"
 #include "raft/node/inbox.h"
 #include "raft/node/network.h"
 #include "raft/node/proposal_tracker.h"
 #include "raft/node/read_index_queue.h"
 #include "raft/node/storage.h"
+#include "raft/node/trial_requests.h"
 
 namespace keelson::node {
 
@@ -41,19 +50,21 @@ class Application {
   // Delivers consecutive committed entries.
   virtual void on_committed(std::span<const Committed> entries) = 0;
   virtual void on_proposals_failed(const FailedProposals& proposals) = 0;
-  // `leader` is 0 while unknown. This member is reported as leader only after all entries of
-  // earlier terms have been delivered, and not while committed ones are held up for long.
+  // False if nobody waits for the proposal any more.
+  virtual bool is_awaited(ProposalId proposal) = 0;
+  // `leader` is 0 while unknown. This member is reported as leader only while it can serve reads:
+  // after all entries of earlier terms have been delivered, not while committed ones are held up
+  // for long, and not while it is silent.
   virtual void on_leadership(MemberId leader, Term term) = 0;
   // The applied index: a snapshot can replace the entries up to it.
   virtual Index applied() = 0;
   // `message.to` needs a snapshot. Report the result with Node::report_snapshot().
   virtual void on_snapshot_needed(core::Message message) = 0;
   // Replaces the store's state with the data received for `snapshot`, and the saved HardState with
-  // `state`. Both, and all earlier saves, are durable on return. Returns false if the disk has
-  // failed.
-  virtual bool install(const core::Snapshot& snapshot, const core::HardState& state) = 0;
-  // The node has stopped. `reason` is for the operator; it is empty if Storage has reported it.
-  virtual void on_fatal_error(const std::string& reason) = 0;
+  // `state`. Both, and all earlier saves, are durable on return. An error is fatal.
+  virtual absl::Status install(const core::Snapshot& snapshot, const core::HardState& state) = 0;
+  // The node has stopped for good. `cause` is worded for the operator.
+  virtual void on_fatal_error(const absl::Status& cause) = 0;
 };
 
 struct NodeOptions {
@@ -64,10 +75,11 @@ struct NodeOptions {
   // Limits on the applied entries that are kept so that slow followers can catch up.
   uint64_t kept_entries = 5000;
   uint64_t kept_bytes = uint64_t{64} << 20;
-  // A disk counts as full until this much fits again, so that a few free bytes cause no flapping.
-  uint64_t resume_bytes = uint64_t{4} << 20;
+  uint64_t resume_bytes = uint64_t{4} << 20;  // see Admission::Limits
   // Shortens the first election timeout, once a quorum is connected and no leader is known.
   bool initial_tick_advance = false;
+
+  base::Duration election_timeout() const { return raft.election_ticks * tick; }
 };
 
 // All must outlive the node.
@@ -80,6 +92,13 @@ struct NodeDependencies {
 };
 
 enum class TransferResult : uint8_t { kDone, kNotLeader, kNotVoter, kTimeout };
+
+// How a leader behaves. It returns to kServing when it stops leading.
+enum class LeaderMode : uint8_t {
+  kServing,
+  kDraining,  // proposals wait, so that a successor can catch up
+  kSilent,    // it also sends nothing and does not tick, so that its followers campaign
+};
 
 // Use from one thread at a time.
 class Node {
@@ -98,6 +117,9 @@ class Node {
   // Starts an election now.
   void campaign() { raft_.campaign(); }
   void transfer_leadership(MemberId to, base::Done<TransferResult> done);
+  void set_leader_mode(LeaderMode mode);  // no effect on a member that does not lead
+  // See Network::ask_for_trial().
+  void run_trial(Term term, base::Done<absl::Status> done);
   void step_down() { raft_.step_down(); }
   void set_ineligible(bool ineligible) { raft_.set_ineligible(ineligible); }
   void report_unreachable(MemberId member) { raft_.report_unreachable(member); }
@@ -114,28 +136,20 @@ class Node {
   // election timeouts, and then the leader may send it again.
   void no_space_for_snapshot();
 
+  // --- Status ---
+
   const core::Raft& raft() const { return raft_; }
+  bool leads() const { return raft_.role() == core::Role::kLeader; }
   // Whether this is the leader and the only member, so no other can have committed anything.
   bool is_only_member() const;
-  bool disk_full() const { return needed_bytes_.has_value(); }
-  bool suspended() const;
+  bool disk_full() const { return admission_.disk_full(); }
+  bool suspended() const { return admission_.suspended(is_sole_voter()); }
   // Whether proposals or committed entries wait for this member's disk.
   bool clients_wait_for_disk() const;
-  // The size of this member's proposals that Raft has not accepted yet.
-  uint64_t queued_bytes() const { return queued_bytes_; }
+  // The size of this member's proposals that Raft has not accepted yet. Slow.
+  uint64_t queued_bytes() const { return admission_.held_own_bytes(); }
 
  private:
-  using Batch = std::shared_ptr<const std::vector<Proposal>>;
-  struct QueuedBatch {
-    Batch batch;
-    base::MonotonicTime since;
-    uint64_t bytes = 0;
-  };
-  struct HeldMessage {
-    core::Message message;
-    base::MonotonicTime since;
-    uint64_t total_bytes = 0;  // of this and all earlier ones since the queue was empty
-  };
   struct Transfer {
     MemberId to;
     base::MonotonicTime since;
@@ -143,23 +157,24 @@ class Node {
   };
 
   // --- node_inputs.cc ---
-  void step_messages(std::vector<core::Message>& messages);
-  bool try_step(core::Message& message);
-  bool resume_waiting();
-  bool can_propose(core::EntryType type) const;
-  bool apply_queue_full() const;
+  bool is_sole_voter() const;
+  LeaderMode leader_mode() const;
+  MemberFacts member_facts() const;
+  void receive(core::Message& message);
+  void propose_all(std::vector<Proposal>& proposals);
+  bool release_held_inputs();
+  void carry_out(Verdict verdict, core::Message& message);
+  void carry_out(Verdict verdict, OwnBatch& batch);
+  void refuse_abandoned(OwnBatch& batch);
+  void hand_to_raft(OwnBatch batch);
+  bool binds_to_term(core::EntryType type) const;
+  void retry_lost_proposals(Term committed_term);
   void tick();
   void advance_initial_ticks();
-  void propose_in_batches(std::vector<Proposal>& proposals);
-  void propose_or_queue(Batch batch);
-  bool try_propose(const QueuedBatch& queued);
-  void queue_lost_proposals(Term term);
-  void pop_queued();
-  Space reserve_space(size_t entries, uint64_t bytes);
-  void mark_disk_full(uint64_t needed_bytes);
 
   // --- node.cc ---
   void drain_output();
+  void drain_large_batch();
   bool handle_output();
   void save(core::Output& output);
   void report_saved();
@@ -167,36 +182,41 @@ class Node {
   void deliver_committed(Index from, Index to);
   void apply_conf_change(const core::Entry& entry);
   void notify_failed_proposals();
+  bool serves_reads() const;
   void notify_leadership();
   void complete_transfers();
   void expire_requests();
   void compact_log();
-  void fail(const std::string& reason);
+  void fail(const absl::Status& cause);
+
+  // Entries go to the storage and the peers after about this many bytes.
+  static constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20;
 
   const NodeOptions options_;
   const NodeDependencies deps_;
   core::HardState state_;  // the latest from Raft's output
   core::Raft raft_;
-  bool failed_ = false;
-  bool advance_pending_ = options_.initial_tick_advance;
-  std::optional<uint64_t> needed_bytes_;  // set while the disk is full
-  base::MonotonicTime full_until_;        // the disk counts as full at least until then
+  bool stopped_ = false;
+  LeaderMode leader_mode_ = LeaderMode::kServing;
+  Term leader_mode_term_;  // the mode holds only while this member leads in that term
 
-  base::MonotonicTime now_, last_tick_;
-  std::deque<QueuedBatch> queued_;                         // waiting for a leader or for room
-  std::deque<HeldMessage> held_appends_, held_proposals_;  // likewise
-  uint64_t queued_bytes_ = 0;
-  bool storage_behind_ = false;  // it had no room yet for the last entries
-  bool log_full_ = false;        // compact_log() could not get below kept_bytes
-  // Committed entries have waited for a save since then.
-  std::optional<base::MonotonicTime> held_up_since_;
+  base::MonotonicTime now_;  // as of the start of process()
+  base::MonotonicTime last_tick_;
+  bool advance_pending_ = options_.initial_tick_advance;
+
+  Admission admission_;
+  // Of the proposals that Raft has got since its last output.
+  base::ByteAccount::Reservation batch_space_;
   ProposalTracker proposals_;
-  ReadIndexQueue reads_;
-  std::vector<Transfer> transfers_;
   FailedProposals failed_proposals_;  // not yet reported
+  ReadIndexQueue reads_;
+  TrialRequests trials_;
+  std::vector<Transfer> transfers_;
+
+  bool log_full_ = false;  // compact_log() could not get below kept_bytes
+  // Since then, committed entries have waited for a save: a configuration change needs one.
+  std::optional<base::MonotonicTime> held_up_since_;
   std::vector<Committed> committed_;  // scratch
-  size_t unsaved_entries_ = 0;        // accepted since the last drain_output()
-  uint64_t unsaved_bytes_ = 0;
   MemberId notified_leader_;
   Term notified_term_;
 };

@@ -1,111 +1,198 @@
-// What a node passes to Raft, and when: messages, ticks and proposals.
+// Passes messages, proposals and ticks through admission to Raft.
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "raft/node/node.h"
 
 namespace keelson::node {
 
 namespace {
-// Input goes to the storage and the peers after about this many bytes.
-constexpr uint64_t kMaxBatchBytes = uint64_t{4} << 20;
+
+bool can_share_batch(const Proposal& first, const Proposal& next) {
+  if (first.type != core::EntryType::kNormal || next.type != core::EntryType::kNormal) return false;
+  return first.only_in == next.only_in;
+}
+
 }  // namespace
 
-// After compact_log(), the log exceeds kept_bytes only if none of its entries is applied and saved.
-// Dropping appends then bounds the apply queue; the leader sends them again.
-bool Node::apply_queue_full() const {
-  return log_full_ && deps_.application.applied() < raft_.applied_index();
+// --- Facts ---
+
+// Such a member is never suspended, which is also the effect of the injected bug.
+bool Node::is_sole_voter() const {
+  if (KEELSON_INJECTED(options_.raft.injected_bug == core::InjectedBug::kFullDiskIgnored))
+    return true;
+  return raft_.members().sole_voter(raft_.config().self);
 }
 
-bool Node::can_propose(core::EntryType type) const {
-  if (!raft_.accepts_proposals()) return false;
-  if (raft_.role() != core::Role::kLeader) return true;
-  // Raft would discard it while the previous change waits for this member's sync, although a faster
-  // member may have reported that one as done.
-  if (type != core::EntryType::kNormal && raft_.applied_index() < raft_.commit()) return false;
+LeaderMode Node::leader_mode() const {
+  return leads() && raft_.term() == leader_mode_term_ ? leader_mode_ : LeaderMode::kServing;
+}
+
+MemberFacts Node::member_facts() const {
   const Index last = raft_.log().last().index;
-  if (raft_.commit() == last) return true;
-  // Uncommitted entries must not pile up while the followers' disks stall.
-  if (log_full_) return false;
-  // While the disks work on one batch, the next grows, which saves messages. A tick starts it
-  // anyway.
-  return unsaved_entries_ > 0 || raft_.saved_index() == last;
+  MemberFacts facts;
+  facts.stopped = stopped_;
+  facts.term = raft_.term();
+  facts.leads = leads();
+  facts.sole_voter = is_sole_voter();
+  facts.accepts_proposals = raft_.accepts_proposals() && leader_mode() == LeaderMode::kServing;
+  facts.has_unsaved = raft_.saved_index() < last;
+  facts.has_uncommitted = raft_.commit() < last;
+  facts.has_unapplied = raft_.applied_index() < raft_.commit();
+  facts.log_full = log_full_;
+  facts.store_behind = deps_.application.applied() < raft_.applied_index();
+  facts.has_undecided_proposals = proposals_.has_undecided(raft_.term());
+  return facts;
 }
 
-void Node::step_messages(std::vector<core::Message>& messages) {
-  for (core::Message& message : messages) {
-    const bool proposes = message.type == core::MessageType::kPropose;
-    std::deque<HeldMessage>& held = proposes ? held_proposals_ : held_appends_;
-    const bool in_order = proposes || message.type == core::MessageType::kAppend;
-    const bool others_wait = (in_order && !held.empty()) || (proposes && !queued_.empty());
-    if (!others_wait && try_step(message)) continue;
-    const uint64_t before = held.empty() ? 0 : held.back().total_bytes;
-    // The leader sends appends again, but nobody would repeat a proposal.
-    if (!proposes && !held.empty() && before - held.front().total_bytes > options_.kept_bytes)
-      continue;
-    const uint64_t total = before + core::data_bytes(message.entries);
-    held.push_back({std::move(message), now_, total});
-  }
-  messages.clear();
+// --- Messages ---
+
+void Node::receive(core::Message& message) {
+  const Ruling ruling = admission_.offer(message, member_facts(), now_);
+  carry_out(ruling.verdict, message);
 }
 
-// Returns false if the message's entries have to wait.
-bool Node::try_step(core::Message& message) {
-  bool appends = message.type == core::MessageType::kAppend;
-  if (failed_ || suspended() || (appends && apply_queue_full())) return true;
-  if (message.type == core::MessageType::kPropose) {
-    if (!message.entries.empty() && !can_propose(message.entries.front().type)) return false;
-    appends = raft_.role() == core::Role::kLeader;
-  }
-  const size_t entries = appends ? message.entries.size() : 0;
-  const Space space = reserve_space(entries, appends ? core::data_bytes(message.entries) : 0);
-  // Without disk space, drop the message as if it were lost; the leader sends it again.
-  if (space == Space::kFull) return true;
-  if (space == Space::kNotYet && entries > 0) return false;
+void Node::carry_out(Verdict verdict, core::Message& message) {
+  KEELSON_CHECK(verdict != Verdict::kRefuse, "a peer is not told that its message was rejected");
+  if (verdict != Verdict::kAccept) return;
   raft_.step(std::move(message));
-  if (unsaved_bytes_ >= kMaxBatchBytes) drain_output();
-  return true;
+  drain_large_batch();
 }
 
-// Returns whether anything could go on. The older proposal goes first, so that neither this
-// member's clients nor those of the others starve.
-bool Node::resume_waiting() {
-  bool resumed = false;
-  for (; !held_appends_.empty() && try_step(held_appends_.front().message); resumed = true)
-    held_appends_.pop_front();
-  for (; !queued_.empty() || !held_proposals_.empty(); resumed = true) {
-    const bool own = held_proposals_.empty() ||
-                     (!queued_.empty() && queued_.front().since < held_proposals_.front().since);
-    if (!(own ? try_propose(queued_.front()) : try_step(held_proposals_.front().message))) break;
-    own ? pop_queued() : held_proposals_.pop_front();
-    if (unsaved_bytes_ >= kMaxBatchBytes) drain_output();
+// Returns whether any input has left its queue.
+bool Node::release_held_inputs() {
+  bool any = false;
+  while (std::optional<Admission::Released> next = admission_.release_next(member_facts())) {
+    std::visit([&](auto& input) { carry_out(next->ruling.verdict, input); }, next->input);
+    any = true;
   }
-  return resumed;
+  return any;
 }
 
-// After a pause, tick only once: peers may have sent messages meanwhile, which should be read
-// before a timeout expires.
+// --- This member's proposals ---
+
+void Node::propose(Proposal proposal) {
+  std::vector<Proposal> one;
+  one.push_back(std::move(proposal));
+  propose_all(one);
+}
+
+void Node::propose_all(std::vector<Proposal>& proposals) {
+  for (auto first = proposals.begin(); first != proposals.end();) {
+    uint64_t bytes = first->data.size();
+    auto end = first + 1;
+    for (; end != proposals.end() && bytes < kMaxBatchBytes; ++end) {
+      if (!can_share_batch(*first, *end)) break;
+      bytes += end->data.size();
+    }
+    OwnBatch batch{{std::make_move_iterator(first), std::make_move_iterator(end)}, bytes, now_};
+    first = end;
+    const Ruling ruling = admission_.offer(batch, member_facts());
+    carry_out(ruling.verdict, batch);
+  }
+  proposals.clear();
+}
+
+void Node::carry_out(Verdict verdict, OwnBatch& batch) {
+  KEELSON_CHECK(verdict != Verdict::kDrop, "no proposal of this member fails silently");
+  if (verdict == Verdict::kHold) return;
+  if (verdict == Verdict::kRefuse) {
+    for (const Proposal& proposal : batch.proposals)
+      failed_proposals_.refused.push_back(proposal.id);
+    return;
+  }
+  // Asking takes a lock, and under load most batches wait a moment for the previous one.
+  const bool is_late = batch.is_retry || now_ - batch.since >= options_.tick;
+  if (is_late) refuse_abandoned(batch);
+  if (batch.proposals.empty()) return;
+  hand_to_raft(std::move(batch));
+  drain_large_batch();
+}
+
+// A client that has given up may have written the same key again, through any member.
+void Node::refuse_abandoned(OwnBatch& batch) {
+  std::erase_if(batch.proposals, [this](const Proposal& proposal) {
+    if (proposal.id == 0 || deps_.application.is_awaited(proposal.id)) return false;
+    failed_proposals_.refused.push_back(proposal.id);
+    return true;
+  });
+}
+
+// Whether a forwarded proposal is bound to this term, so that it can be proposed again.
+bool Node::binds_to_term(core::EntryType type) const {
+  if (leads() || deps_.network == nullptr) return false;
+  // A configuration change was checked against a cluster with this leader, so it is not repeated.
+  if (type != core::EntryType::kNormal) return false;
+  return deps_.network->accepts_term_bound(raft_.leader());
+}
+
+void Node::hand_to_raft(OwnBatch batch) {
+  for (Proposal& proposal : batch.proposals) batch_space_.merge(std::move(proposal.space));
+  const auto owner = std::make_shared<const std::vector<Proposal>>(std::move(batch.proposals));
+  const auto entry_of = [&owner](const Proposal& proposal) {
+    return core::Entry{Term(), Index(), proposal.type, proposal.data, false, owner};
+  };
+  std::vector<core::Entry> entries;
+  entries.reserve(owner->size());
+  for (const Proposal& proposal : *owner) entries.push_back(entry_of(proposal));
+
+  using Outcome = core::ProposeResult::Outcome;
+  const bool term_bound = binds_to_term(owner->front().type);
+  const core::ProposeResult result = raft_.propose(std::move(entries), term_bound);
+  KEELSON_CHECK(result.outcome != Outcome::kDropped, "Raft takes what admission has accepted");
+
+  for (size_t i = 0; i < owner->size(); ++i) {
+    const Proposal& proposal = (*owner)[i];
+    if (proposal.id == 0) continue;
+    if (result.outcome == Outcome::kAppended) {
+      proposals_.appended(Index(result.first.value() + i), raft_.term(), proposal.id);
+    } else {
+      proposals_.forwarded(
+          {entry_of(proposal), proposal.id, batch.since, term_bound ? raft_.term() : Term()});
+    }
+  }
+}
+
+// Admission has held all later proposals since the term ended, so the order is kept.
+void Node::retry_lost_proposals(Term committed_term) {
+  const std::vector<ProposalTracker::Forwarded> lost =
+      proposals_.take_lost(committed_term, failed_proposals_);
+  for (size_t i = lost.size(); i-- > 0;) {
+    const ProposalTracker::Forwarded& each = lost[i];
+    OwnBatch batch{{}, each.entry.data.size(), each.since, /*is_retry=*/true};
+    batch.proposals.push_back({each.id, each.entry.type, std::string(each.entry.data)});
+    admission_.hold_first(std::move(batch));
+  }
+}
+
+// --- Ticks ---
+
 void Node::tick() {
-  const base::Duration since = now_ - last_tick_;
-  if (failed_ || since < options_.tick) return;
-  last_tick_ = since < 2 * options_.tick ? last_tick_ + options_.tick : now_;
-  if (needed_bytes_ && now_ >= full_until_ &&
-      deps_.storage.reserve(unsaved_entries_ + 1, unsaved_bytes_ + *needed_bytes_) ==
-          Space::kEnough) {
-    needed_bytes_.reset();
-  }
-  // A tick may start an election, whose winner appends an entry.
-  if (is_only_member() || reserve_space(1, 0) == Space::kFull) return;
+  const base::Duration elapsed = now_ - last_tick_;
+  if (stopped_ || elapsed < options_.tick) return;
+  // After a pause, tick only once: peers may have sent messages meanwhile, which should be read
+  // before a timeout expires.
+  last_tick_ = elapsed < 2 * options_.tick ? last_tick_ + options_.tick : now_;
+  admission_.recheck_full_disk(now_);
+  if (is_only_member()) return;
+  // A silent leader gets no responses, and must not take that for the loss of its quorum.
+  if (leader_mode() == LeaderMode::kSilent) return;
+  if (!admission_.admit_tick(member_facts())) return;
   raft_.tick();
   if (advance_pending_) advance_initial_ticks();
 }
 
 void Node::advance_initial_ticks() {
-  advance_pending_ = deps_.network != nullptr && raft_.role() == core::Role::kFollower &&
-                     raft_.leader() == MemberId();
-  if (!advance_pending_) return;
+  const bool waits_for_first_leader =
+      raft_.role() == core::Role::kFollower && raft_.leader() == MemberId();
+  if (deps_.network == nullptr || !waits_for_first_leader) {
+    advance_pending_ = false;
+    return;
+  }
   size_t connected = 0;
   for (const MemberId voter : raft_.members().voters()) {
     if (voter == raft_.config().self || deps_.network->active_since(voter)) ++connected;
@@ -116,122 +203,28 @@ void Node::advance_initial_ticks() {
   for (uint32_t i = 2; i < options_.raft.election_ticks; ++i) raft_.tick();
 }
 
-Space Node::reserve_space(size_t entries, uint64_t bytes) {
-  if (suspended()) return Space::kFull;
-  const Space space = deps_.storage.reserve(unsaved_entries_ + entries, unsaved_bytes_ + bytes);
-  if (bytes > 0) storage_behind_ = space == Space::kNotYet;
-  if (space == Space::kFull) mark_disk_full(bytes);
-  if (space != Space::kEnough) return space;
-  unsaved_entries_ += entries;
-  unsaved_bytes_ += bytes;
-  return space;
-}
-
-void Node::mark_disk_full(uint64_t needed_bytes) {
-  needed_bytes_ = std::max(needed_bytes, options_.resume_bytes);
-}
+// --- Requests ---
 
 void Node::no_space_for_snapshot() {
-  mark_disk_full(0);
-  full_until_ = now_ + 10 * options_.raft.election_ticks * options_.tick;
+  admission_.mark_disk_full_until(now_ + 10 * options_.election_timeout());
 }
 
-void Node::propose_in_batches(std::vector<Proposal>& proposals) {
-  auto next = proposals.begin();
-  while (next != proposals.end()) {
-    auto end = next;
-    for (uint64_t bytes = 0; end != proposals.end() && bytes < kMaxBatchBytes; ++end) {
-      bytes += end->data.size();
-    }
-    propose_or_queue(std::make_shared<const std::vector<Proposal>>(std::make_move_iterator(next),
-                                                                   std::make_move_iterator(end)));
-    next = end;
-    if (next != proposals.end()) drain_output();
-  }
-  proposals.clear();
-}
-
-void Node::propose(Proposal proposal) {
-  std::vector<Proposal> one;
-  one.push_back(std::move(proposal));
-  propose_in_batches(one);
-}
-
-void Node::propose_or_queue(Batch batch) {
-  QueuedBatch queued{std::move(batch), now_};
-  for (const Proposal& proposal : *queued.batch) queued.bytes += proposal.data.size();
-  // Proposals keep their order, but an empty entry changes nothing. It must be able to test the
-  // followers' disks while a large proposal waits for room on the leader's.
-  const bool is_next = queued.bytes == 0 || (queued_.empty() && held_proposals_.empty());
-  if (is_next && try_propose(queued)) return;
-  queued_bytes_ += queued.bytes;
-  queued_.push_back(std::move(queued));
-}
-
-void Node::pop_queued() {
-  queued_bytes_ -= queued_.front().bytes;
-  queued_.pop_front();
-}
-
-void Node::queue_lost_proposals(Term term) {
-  for (auto lost = proposals_.take_lost(term); !lost.empty(); lost.pop_back()) {
-    const core::Entry& entry = lost.back().entry;
-    auto batch = std::make_shared<std::vector<Proposal>>();
-    batch->push_back({lost.back().id, entry.type, std::string(entry.data)});
-    queued_bytes_ += entry.data.size();
-    queued_.push_front({std::move(batch), lost.back().since, entry.data.size()});
-  }
-}
-
-// Returns false if no leader can accept the batch now.
-bool Node::try_propose(const QueuedBatch& queued) {
-  const Batch& batch = queued.batch;
-  KEELSON_CHECK(!batch->empty(), "a batch has at least one proposal");
-  const Term only_in = batch->front().only_in;
-  KEELSON_CHECK(only_in == Term() || batch->size() == 1, "a proposal for one term is not batched");
-  const bool not_leader_in_term = raft_.role() != core::Role::kLeader || raft_.term() != only_in;
-  if (only_in != Term() && not_leader_in_term) [[unlikely]] {
-    failed_proposals_.refused.push_back(batch->front().id);
-    return true;
-  }
-  const bool is_leader = raft_.role() == core::Role::kLeader;
-  Space space = failed_ || suspended() ? Space::kFull : Space::kEnough;
-  if (space == Space::kEnough && !can_propose(batch->front().type)) return false;
-  if (space == Space::kEnough && is_leader) space = reserve_space(batch->size(), queued.bytes);
-  if (space == Space::kNotYet) return false;
-  if (space == Space::kFull) {
-    for (const Proposal& proposal : *batch) failed_proposals_.refused.push_back(proposal.id);
-    return true;
-  }
-  std::vector<core::Entry> entries, sent;
-  entries.reserve(batch->size());
-  for (const Proposal& proposal : *batch)
-    entries.push_back({Term(), Index(), proposal.type, proposal.data, false, batch});
-  if (!is_leader) sent = entries;
-  // A configuration change was checked against a cluster with this leader, so it is not repeated.
-  const bool term_bound = !is_leader && batch->front().type == core::EntryType::kNormal &&
-                          deps_.network != nullptr &&
-                          deps_.network->accepts_term_bound(raft_.leader());
-  const core::ProposeResult result = raft_.propose(std::move(entries), term_bound);
-  Index index = result.first;
-  for (size_t i = 0; i < batch->size(); ++i, index = index.next()) {
-    const ProposalId id = (*batch)[i].id;
-    if (id == 0) continue;
-    if (is_leader) {
-      proposals_.appended(index, raft_.term(), id);
-    } else {
-      proposals_.forwarded(
-          {std::move(sent[i]), id, queued.since, term_bound ? raft_.term() : Term()});
-    }
-  }
-  return true;
+void Node::set_leader_mode(LeaderMode mode) {
+  leader_mode_ = leads() ? mode : LeaderMode::kServing;
+  leader_mode_term_ = raft_.term();
 }
 
 void Node::transfer_leadership(MemberId to, base::Done<TransferResult> done) {
-  if (raft_.role() != core::Role::kLeader) return std::move(done)(TransferResult::kNotLeader);
+  if (!leads()) return std::move(done)(TransferResult::kNotLeader);
   if (to == raft_.config().self) return std::move(done)(TransferResult::kDone);
   if (!raft_.transfer_leadership(to)) return std::move(done)(TransferResult::kNotVoter);
   transfers_.push_back({to, now_, std::move(done)});
+}
+
+void Node::run_trial(Term term, base::Done<absl::Status> done) {
+  if (stopped_ || suspended())
+    return std::move(done)(absl::FailedPreconditionError("this member cannot write to its disk"));
+  trials_.add(raft_, term, now_, std::move(done));
 }
 
 }  // namespace keelson::node

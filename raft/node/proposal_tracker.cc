@@ -12,45 +12,55 @@ void ProposalTracker::appended(Index index, Term term, ProposalId id) {
     for (const Appended& proposal : std::exchange(appended_, {}))
       earlier_.emplace(proposal.index, proposal);
   }
-  KEELSON_CHECK(appended_.empty() || appended_.back().index < index,
-                "a leader appends in index order");
+  if (!appended_.empty())
+    KEELSON_CHECK(appended_.back().index < index, "P2: a leader appends in index order");
   appended_.push_back({index, term, id});
 }
 
 void ProposalTracker::forwarded(Forwarded proposal) {
   KEELSON_CHECK(proposal.entry.owner != nullptr, "a forwarded entry must own its data");
-  const std::string_view data = proposal.entry.data;
+  const uint64_t number = ++last_number_;
+  if (proposal.bound_to == Term()) {
+    last_irrevocable_ = number;
+  } else {
+    KEELSON_CHECK(!has_undecided(proposal.bound_to), "P1: bound proposals are of one term");
+    bound_term_ = proposal.bound_to;
+    ++bound_;
+  }
   oldest_ = std::min(oldest_, proposal.since);
-  forwarded_.emplace(data, std::move(proposal));
+  const std::string_view data = proposal.entry.data;
+  forwarded_.emplace(data, Sent{std::move(proposal), number});
 }
 
-// The terms of committed entries never decrease.
-std::vector<ProposalTracker::Forwarded> ProposalTracker::take_lost(Term term) {
-  std::vector<Forwarded> lost;
-  if (std::exchange(checked_, term) == term) return lost;
-  std::erase_if(forwarded_, [&](const auto& each) {
-    const bool is_lost = each.second.bound_to != Term() && each.second.bound_to < term;
-    if (is_lost) lost.push_back(each.second);
-    return is_lost;
-  });
-  std::ranges::sort(lost, {}, [](const Forwarded& each) { return std::pair(each.since, each.id); });
-  return lost;
+ProposalTracker::SentByData::iterator ProposalTracker::forget(SentByData::iterator sent) {
+  if (sent->second.proposal.bound_to != Term()) {
+    KEELSON_CHECK(bound_ > 0, "every bound proposal is counted");
+    --bound_;
+  }
+  return forwarded_.erase(sent);
 }
 
-void ProposalTracker::on_snapshot() {
-  for (auto& [data, proposal] : forwarded_) proposal.bound_to = Term();
+ProposalId ProposalTracker::committed(const core::Entry& entry, FailedProposals& failed) {
+  const ProposalId id = take_appended(entry, failed);
+  return id != 0 ? id : take_forwarded(entry);
 }
 
 // If a different entry commits at its index, the proposal can never commit. If a snapshot skipped
 // the index, the outcome is unknown.
 ProposalId ProposalTracker::resolve(const Appended& proposal, const core::Entry& entry,
                                     FailedProposals& failed) {
-  if (proposal.index == entry.index && proposal.term == entry.term) return proposal.id;
-  (proposal.index == entry.index ? failed.refused : failed.unknown).push_back(proposal.id);
-  return 0;
+  if (proposal.index != entry.index) {
+    failed.unknown.push_back(proposal.id);
+    return 0;
+  }
+  if (proposal.term != entry.term) {
+    failed.refused.push_back(proposal.id);
+    return 0;
+  }
+  return proposal.id;
 }
 
-ProposalId ProposalTracker::committed(const core::Entry& entry, FailedProposals& failed) {
+ProposalId ProposalTracker::take_appended(const core::Entry& entry, FailedProposals& failed) {
   ProposalId id = 0;
   while (!appended_.empty() && appended_.front().index <= entry.index) {
     id = std::max(id, resolve(appended_.front(), entry, failed));
@@ -60,23 +70,62 @@ ProposalId ProposalTracker::committed(const core::Entry& entry, FailedProposals&
     id = std::max(id, resolve(earlier_.begin()->second, entry, failed));
     earlier_.erase(earlier_.begin());
   }
-  if (id != 0 || forwarded_.empty()) return id;
-  const auto sent = forwarded_.find(entry.data);
-  if (sent == forwarded_.end()) return 0;
-  id = sent->second.id;
-  forwarded_.erase(sent);
   return id;
 }
 
+ProposalId ProposalTracker::take_forwarded(const core::Entry& entry) {
+  if (forwarded_.empty()) return 0;
+  const auto sent = forwarded_.find(entry.data);
+  if (sent == forwarded_.end()) return 0;
+  const ProposalId id = sent->second.proposal.id;
+  last_irrevocable_ = std::max(last_irrevocable_, sent->second.number);
+  forget(sent);
+  return id;
+}
+
+// The terms of committed entries never decrease, so no entry of an earlier term can follow.
+std::vector<ProposalTracker::Forwarded> ProposalTracker::take_lost(Term term,
+                                                                   FailedProposals& failed) {
+  if (!has_undecided(term)) return {};
+  std::map<uint64_t, Forwarded> lost;  // by number
+  for (auto sent = forwarded_.begin(); sent != forwarded_.end();) {
+    if (sent->second.proposal.bound_to == Term()) {
+      ++sent;
+      continue;
+    }
+    lost.emplace(sent->second.number, sent->second.proposal);
+    sent = forget(sent);
+  }
+  KEELSON_CHECK(bound_ == 0, "P1: all bound proposals are lost together");
+  std::vector<Forwarded> retried;
+  for (auto& [number, proposal] : lost) {
+    if (number < last_irrevocable_) {
+      failed.refused.push_back(proposal.id);  // it would take effect after a later one
+    } else {
+      retried.push_back(std::move(proposal));
+    }
+  }
+  return retried;
+}
+
+void ProposalTracker::on_snapshot() {
+  for (auto& [data, sent] : forwarded_) sent.proposal.bound_to = Term();
+  bound_ = 0;
+}
+
 void ProposalTracker::expire(base::MonotonicTime cutoff, FailedProposals& failed) {
-  if (cutoff <= oldest_ || forwarded_.empty()) return;
+  if (cutoff <= oldest_) return;
   oldest_ = {base::Duration::max()};
-  std::erase_if(forwarded_, [&](const auto& each) {
-    const bool expired = each.second.since < cutoff;
-    if (expired) failed.unknown.push_back(each.second.id);
-    if (!expired) oldest_ = std::min(oldest_, each.second.since);
-    return expired;
-  });
+  for (auto sent = forwarded_.begin(); sent != forwarded_.end();) {
+    const Forwarded& proposal = sent->second.proposal;
+    if (proposal.since < cutoff) {
+      failed.unknown.push_back(proposal.id);
+      sent = forget(sent);
+    } else {
+      oldest_ = std::min(oldest_, proposal.since);
+      ++sent;
+    }
+  }
 }
 
 void ProposalTracker::abandon_all(FailedProposals& failed) {
@@ -84,7 +133,9 @@ void ProposalTracker::abandon_all(FailedProposals& failed) {
     failed.unknown.push_back(proposal.id);
   for (const auto& [index, proposal] : std::exchange(earlier_, {}))
     failed.unknown.push_back(proposal.id);
-  for (const auto& [data, sent] : std::exchange(forwarded_, {})) failed.unknown.push_back(sent.id);
+  for (const auto& [data, sent] : std::exchange(forwarded_, {}))
+    failed.unknown.push_back(sent.proposal.id);
+  bound_ = 0;
 }
 
 }  // namespace keelson::node

@@ -245,6 +245,11 @@ absl::Status Wal::append(std::span<const core::Entry> entries, const core::HardS
   return write_buffer();
 }
 
+absl::Status Wal::repeat_state() {
+  append_state(buffer_, state_, crc_);
+  return write_buffer();
+}
+
 absl::Status Wal::append_snapshot(const SnapshotRecord& record) {
   KEELSON_CHECK(state_.commit >= record.index, "snapshot record beyond the commit index");
   std::string data;

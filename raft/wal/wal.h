@@ -70,6 +70,8 @@ class Wal {
   absl::Status use_spare(uint64_t bytes, bool& used);
   // Appends the entries, then the state if it changed, in one write.
   absl::Status append(std::span<const core::Entry> entries, const core::HardState& state);
+  // Appends the last state once more, so that the next sync has to reach the disk.
+  absl::Status repeat_state();
   // Appends a snapshot record. REQUIRES: a state with commit >= its index was appended before.
   absl::Status append_snapshot(const SnapshotRecord& record);
   // The state machine has got a state from elsewhere: the log goes on behind it, and what it holds

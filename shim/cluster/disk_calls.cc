@@ -15,6 +15,7 @@ namespace keelson::cluster {
 
 namespace {
 constexpr char kDiskPath[] = "/keelson/disk", kRepairPath[] = "/keelson/repair";
+constexpr char kTrialPath[] = "/keelson/trial";
 constexpr char kClusterHeader[] = "x-etcd-cluster-id", kMemberHeader[] = "x-server-from";
 constexpr char kIntact[] = "x-keelson-intact", kSpareRoom[] = "x-keelson-spare-room",
                kLeads[] = "x-keelson-leads", kConnectedVoters[] = "x-keelson-connected-voters",
@@ -51,23 +52,25 @@ base::HttpResponse report_response(const node::DiskReport& report) {
 // requester.
 base::HttpHandler disk_pages(ClusterId cluster, node::Inbound& inbound, base::HttpHandler others) {
   return [cluster, &inbound, others = std::move(others)](base::HttpRequest request, auto respond) {
-    const bool repair = request.path == kRepairPath;
-    if (!repair && request.path != kDiskPath) return others(std::move(request), std::move(respond));
-    if (request.method != (repair ? "POST" : "GET"))
+    const bool asks_for_work = request.path == kRepairPath || request.path == kTrialPath;
+    if (!asks_for_work && request.path != kDiskPath)
+      return others(std::move(request), std::move(respond));
+    if (request.method != (asks_for_work ? "POST" : "GET"))
       return respond(peer::text_response(405, "Method Not Allowed"));
     if (peer::header(request.headers, kClusterHeader) != base::hex_id(cluster.value()))
       return respond(peer::text_response(412, "cluster ID mismatch"));
-    if (!repair) return respond(report_response(inbound.disk_report()));
+    if (!asks_for_work) return respond(report_response(inbound.disk_report()));
     const std::optional<MemberId> member =
         peer::parse_id(peer::header(request.headers, kMemberHeader));
-    uint64_t index = 0;
-    if (!member || !absl::SimpleAtoi(request.body, &index))
-      return respond(peer::text_response(400, "the member ID or the index is malformed"));
-    inbound.on_state_wanted(
-        *member, Index(index), [respond = std::move(respond)](const absl::Status& status) {
-          respond(status.ok() ? base::HttpResponse{204, {}, ""}
-                              : peer::text_response(409, base::error_text(status)));
-        });
+    uint64_t number = 0;
+    if (!member || !absl::SimpleAtoi(request.body, &number))
+      return respond(peer::text_response(400, "the member ID, the index or the term is malformed"));
+    auto done = [respond = std::move(respond)](const absl::Status& status) {
+      respond(status.ok() ? base::HttpResponse{204, {}, ""}
+                          : peer::text_response(409, base::error_text(status)));
+    };
+    if (request.path == kTrialPath) return inbound.on_trial_wanted(Term(number), std::move(done));
+    inbound.on_state_wanted(*member, Index(number), std::move(done));
   };
 }
 
@@ -99,6 +102,18 @@ void ask_for_state(const peer::Client& client, const backends::Identity& self,
                    base::Done<absl::Status> done) {
   peer::Request request = disk_request(self, "POST", kRepairPath);
   request.body = std::to_string(at_least.value());
+  peer::request_with_failover(client, urls, std::move(request),
+                              [done = std::move(done)](const base::HttpResult& result) mutable {
+                                std::move(done)(status_of(result));
+                              });
+}
+
+void ask_for_trial(const peer::Client& client, const backends::Identity& self,
+                   const std::vector<std::string>& urls, const TrialRequest& trial,
+                   base::Done<absl::Status> done) {
+  peer::Request request = disk_request(self, "POST", kTrialPath);
+  request.body = std::to_string(trial.term.value());
+  request.timeout = trial.timeout;
   peer::request_with_failover(client, urls, std::move(request),
                               [done = std::move(done)](const base::HttpResult& result) mutable {
                                 std::move(done)(status_of(result));

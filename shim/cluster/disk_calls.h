@@ -1,5 +1,6 @@
-// Keelson's own requests between members: how a peer's disk is doing, and for a snapshot that
-// repairs a member. See docs/formats/peer_protocol.md. Thread-safe; `done` runs on an I/O thread.
+// Keelson's own requests between members: how a peer's disk is doing, for a snapshot that repairs a
+// member, and for a trial election. See docs/formats/peer_protocol.md. Thread-safe; `done` runs on
+// an I/O thread.
 #pragma once
 
 #include <string>
@@ -22,6 +23,13 @@ void ask_about_disk(const peer::Client& client, const backends::Identity& self,
                     base::Done<absl::StatusOr<node::DiskReport>> done);
 void ask_for_state(const peer::Client& client, const backends::Identity& self,
                    const std::vector<std::string>& urls, Index at_least,
+                   base::Done<absl::Status> done);
+struct TrialRequest {
+  Term term;
+  base::Duration timeout;
+};
+void ask_for_trial(const peer::Client& client, const backends::Identity& self,
+                   const std::vector<std::string>& urls, const TrialRequest& trial,
                    base::Done<absl::Status> done);
 
 }  // namespace keelson::cluster

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 
 namespace keelson::cluster {
 
@@ -53,7 +53,7 @@ bool tie_timed_out(const Tally& tally) {
   return tally.tied_for >= kTieTimeout;
 }
 
-constexpr backends::Case<Tally, HashVerdict::Kind> kHashCases[] = {
+constexpr base::Case<Tally, HashVerdict::Kind> kHashCases[] = {
     // This compaction need not be compared again.
     {"all agree", {one_hash, all_comparable}, HashVerdict::Kind::kAllAgree},
     // A missing hash is no sign of a corruption.
@@ -65,7 +65,7 @@ constexpr backends::Case<Tally, HashVerdict::Kind> kHashCases[] = {
     // The remaining members may be down for good, and a corruption must not stay unreported.
     {"tie timed out", {tie_timed_out}, HashVerdict::Kind::kNoMajority},
     // The remaining members may only be slower to compact.
-    {"tie", {backends::otherwise}, HashVerdict::Kind::kTie},
+    {"tie", {base::otherwise}, HashVerdict::Kind::kTie},
 };
 
 }  // namespace
@@ -73,7 +73,7 @@ constexpr backends::Case<Tally, HashVerdict::Kind> kHashCases[] = {
 HashVerdict judge_hashes(const std::vector<HashVote>& votes, base::Duration tied_for) {
   const Tally tally = count_votes(votes, tied_for);
   KEELSON_CHECK(tally.largest_group > 0, "the member that compares has a hash itself");
-  HashVerdict verdict{backends::select_case(kHashCases, tally).outcome};
+  HashVerdict verdict{base::select_case(kHashCases, tally).outcome};
   if (one_hash(tally)) return verdict;
   for (const HashVote& vote : votes) {
     if (!vote.hash) continue;

@@ -88,6 +88,10 @@ class PeerServer::Link final : public node::Network {
                      base::Done<absl::Status> done) override {
     cluster::ask_for_state(network_.client(), identity_, urls, at_least, std::move(done));
   }
+  void ask_for_trial(const std::vector<std::string>& urls, Term term, base::Duration timeout,
+                     base::Done<absl::Status> done) override {
+    cluster::ask_for_trial(network_.client(), identity_, urls, {term, timeout}, std::move(done));
+  }
 
  private:
   PeerServer& peers_;

@@ -14,6 +14,7 @@
 #include "api/base/clock.h"
 #include "api/base/http.h"
 #include "api/base/payload.h"
+#include "api/base/requester.h"
 
 namespace keelson::transport {
 
@@ -36,9 +37,8 @@ using base::Peer;
 
 // One RPC on the server side. Held by shared_ptr by the transport and whoever will answer.
 // Thread-safe: any thread may send and finish; effects happen on the connection's io thread.
-class Call {
+class Call : public base::Requester {
  public:
-  virtual ~Call() = default;
   virtual const Metadata& metadata() const = 0;  // of the request, without pseudo-headers
   virtual const Peer& peer() const = 0;
   virtual std::optional<base::MonotonicTime> deadline() const = 0;
@@ -74,7 +74,7 @@ class Call {
   virtual size_t queued_bytes() const = 0;
   // The call is over: answered, or the peer is gone, the deadline passed, the call was reset.
   // Answers are pointless then, and are dropped.
-  virtual bool cancelled() const = 0;
+  bool cancelled() const override = 0;
 };
 using CallPtr = std::shared_ptr<Call>;
 

@@ -177,6 +177,10 @@ Story lost_proposal_story() {
       .members = 3, .trouble = when_healthy(seconds(4), lose_proposals), .stays_available = true};
 }
 
+Story scarce_memory_story() {
+  return {.scarce_memory = true};
+}
+
 Story story_of(uint64_t seed) {
   switch (seed % 20) {
     case 3:
@@ -194,7 +198,7 @@ Story story_of(uint64_t seed) {
     case 17:
       return risky_reconfiguration_story();
     default:
-      return {.auth = seed % 3 == 0};
+      return {.auth = seed % 3 == 0, .scarce_memory = seed % 7 < 2};
   }
 }
 

@@ -23,9 +23,11 @@ Story stalled_disk_story();
 Story shared_stall_story();
 // A follower's proposals arrive late, or it misses their commit, while the leader changes.
 Story lost_proposal_story();
+// Arbitrary faults, on members with so little memory that entries and requests wait for it.
+Story scarce_memory_story();
 
 // One of the above, except failed_sync_story(), for a third of the seeds, otherwise arbitrary
-// faults, a third with auth.
+// faults, some with auth or scarce memory.
 Story story_of(uint64_t seed);
 
 }  // namespace keelson::sim

@@ -27,13 +27,14 @@ class InjectedBugTest : public testing::TestWithParam<Case> {};
 // In a process of its own, since an assertion of the server may end it. That does not count, nor
 // does an exit with an error: a real bug need not be so kind.
 bool a_checker_catches(uint64_t seed, const Case& bug) {
-  constexpr int kCaught = 42;
+  static constexpr int kCaught = 42;
   std::cout << std::flush;
   const pid_t child = fork();
   if (child == 0) {
     (void)!freopen("/dev/null", "w", stderr);
     Story story = bug.story != nullptr ? bug.story() : Story();
     story.bugs = bug.bugs;
+    story.bugs.on_deadlock = [] { _exit(kCaught); };
     const Outcome outcome = live(seed, story);
     if (outcome.fault.empty() ||
         (bug.refusal != nullptr ? outcome.fault.find(bug.refusal) == std::string::npos
@@ -89,6 +90,25 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"FullDiskIgnored", {InjectedBug::kFullDiskIgnored}, full_disk_story},
         Case{"WipedMemberVotes", {.no_bootstrap_check = true}, wiped_member_story},
         Case{"QuorumGivenAway", {.no_reconfiguration_check = true}, risky_reconfiguration_story}),
+    [](const auto& each) { return each.param.name; });
+
+// One for each wait of the log and the store.
+INSTANTIATE_TEST_SUITE_P(
+    Deadlocks, InjectedBugTest,
+    testing::Values(Case{"CheckpointWaitsForWal", {InjectedBug::kCheckpointWaitsForWal}},
+                    Case{"CheckpointPausesForEver", {InjectedBug::kCheckpointPausesForEver}},
+                    Case{"StopWaitsForStore", {InjectedBug::kStopWaitsForStore}},
+                    Case{"EntriesWaitForMemory",
+                         {.deadlock = store::InjectedDeadlock::kEntriesWaitForMemory},
+                         scarce_memory_story},
+                    Case{"RequestWaitsForMemory",
+                         {.deadlock = store::InjectedDeadlock::kRequestWaitsForMemory},
+                         scarce_memory_story},
+                    Case{"HashWaitsForRemoval",
+                         {.deadlock = store::InjectedDeadlock::kHashWaitsForRemoval}},
+                    Case{"InstallWaitsForReaders",
+                         {.deadlock = store::InjectedDeadlock::kInstallWaitsForReaders},
+                         scarce_memory_story}),
     [](const auto& each) { return each.param.name; });
 
 }  // namespace

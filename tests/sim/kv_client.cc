@@ -76,7 +76,9 @@ KvClient::CallRef KvClient::make() {
 }
 
 void KvClient::hand_over(Machine& machine, const CallRef& call, uint64_t number) {
+  ++world_.unanswered;
   put_to(machine.store(), *call, [this, &machine, call, number](model::Reply reply) {
+    --world_.unanswered;
     if (random_.chance(1)) return;  // the answer is lost
     machine.send(latency(), [this, call, number, reply = std::move(reply), life = machine.life(),
                              who = machine.number()] {

@@ -7,6 +7,7 @@
 #include "tests/sim/availability.h"
 #include "tests/sim/kv_client.h"
 #include "tests/sim/lease_client.h"
+#include "tests/sim/maintenance_client.h"
 #include "tests/sim/membership.h"
 #include "tests/sim/watch_client.h"
 
@@ -27,12 +28,13 @@ class Run {
  public:
   Run(uint64_t seed, const Story& story)
       : storm_(story.length),
-        world_(seed, story.members == 0 ? members_of(seed) : story.members, story.bugs,
-               story.aloud),
+        world_(seed, story.members == 0 ? members_of(seed) : story.members, story.bugs, story.aloud,
+               story.scarce_memory),
         rules_(world_),
         faults_(world_, world_.random.next(), story.trouble),
         membership_(world_, world_.random.next(), story.replaces_lost),
         availability_(world_),
+        maintenance_(world_, world_.random.next()),
         changes_members_(story.changes_members || story.replaces_lost ||
                          (!story.trouble && world_.random.chance(33))) {
     if (story.stays_available) availability_.check_until(storm_);
@@ -79,6 +81,7 @@ class Run {
     for (WatchClient& watch : watches_) watch.begin();
     for (LeaseClient& lease : leases_) lease.begin();
     if (auth_) auth_->begin();
+    maintenance_.begin();
     faults_.begin();
     // A third of the clusters have their members replaced.
     if (changes_members_) membership_.begin();
@@ -94,6 +97,7 @@ class Run {
     for (WatchClient& watch : watches_) watch.settle();
     for (LeaseClient& lease : leases_) lease.stop();
     if (auth_) auth_->stop();
+    maintenance_.stop();
     std::string owed;
     for (base::Duration rest = seconds(2); rest < kRest; rest += seconds(1)) {
       if (!world_.run_until(storm_ + kCalm + rest)) return "";
@@ -107,6 +111,11 @@ class Run {
     const Machine* leader = world_.leader();
     if (leader == nullptr) return "nobody leads";
     if (!world_.leader()->store().leases().empty()) return "a lease does not end";
+    if (world_.unanswered != 0) return "a request is never answered";
+    for (const auto& machine : world_.machines) {
+      if (machine->up() && machine->log().status().unsaved_since)
+        return "a database file does not get the last writes";
+    }
     for (const WatchClient& watch : watches_) {
       if (std::string missing = watch.missing(); !missing.empty()) return missing;
     }
@@ -119,6 +128,7 @@ class Run {
   Faults faults_;
   Membership membership_;
   AvailabilityChecker availability_;
+  MaintenanceClient maintenance_;
   const bool changes_members_;
   std::deque<KvClient> clients_;
   std::deque<WatchClient> watches_;

@@ -26,6 +26,7 @@ struct Story {
   bool replaces_lost = false;    // and changes no other members
   bool stays_available = false;  // see availability.h
   bool auth = false;             // see auth_client.h
+  bool scarce_memory = false;    // see Common
   base::Duration length = std::chrono::seconds(60);
 };
 

@@ -1,11 +1,14 @@
 #include "tests/sim/machine.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "api/base/status.h"
 #include "tests/sim/lease_forwarding.h"
+#include "tests/support/manual_threads.h"
 
 namespace keelson::sim {
 
@@ -13,17 +16,9 @@ namespace {
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
-class NoThreads final : public base::Threads {
- public:
-  std::unique_ptr<base::Thread> start(std::string name, std::function<void()>) override {
-    trace_.fault("a thread was started: " + name);
-    return nullptr;
-  }
-  explicit NoThreads(Trace& trace) : trace_(trace) {}
-
- private:
-  Trace& trace_;
-};
+bool is_wal(const std::string& worker) {
+  return worker == "wal";
+}
 
 // Only to be read: what is logged is no part of the digest.
 class Logger final : public base::Logger {
@@ -63,8 +58,15 @@ store::StoreOptions store_options(int number) {
   store::StoreOptions out;
   out.name = "m" + std::to_string(number);
   out.client_urls = {"http://m" + std::to_string(number) + ":2379"};
-  out.stepped = true;
   return out;
+}
+
+void make_memory_scarce(store::StoreOptions& options) {
+  options.value_cache_bytes = 64;
+  options.min_unsaved_bytes = 1000;
+  options.memory_limit_bytes = 2 << 20;
+  options.memory_budget = std::make_shared<base::MemoryBudget>(0, 1 << 20);
+  options.unreserved_bytes = 200;
 }
 
 // Small, so that lagging readers are turned to history.
@@ -81,10 +83,15 @@ watch::HubOptions hub_options(bool progress_ahead) {
 }  // namespace
 
 struct Machine::Process {
-  Process(Common& common, int number, uint64_t seed)
-      : threads(common.trace), logger(common.trace, number), random(seed) {}
+  Process(Machine& machine, uint64_t seed)
+      : threads(machine.clock, [&machine](base::Duration time) { machine.sleep(time); }),
+        logger(machine.common_.trace, machine.number()),
+        random(seed) {
+    threads.is_blocked = [&machine](const std::string& name) { return machine.is_blocked(name); };
+  }
 
-  NoThreads threads;
+  tests::ManualThreads threads;
+  std::shared_ptr<base::MemoryBudget> memory_budget;
   Logger logger;
   base::SeededRandom random;
   base::Registry metrics;
@@ -119,7 +126,7 @@ Machine::~Machine() {
 }
 
 std::unique_ptr<Machine::Process> Machine::make_process() {
-  auto out = std::make_unique<Process>(common_, number_, random_.next());
+  auto out = std::make_unique<Process>(*this, random_.next());
   native::NativeOptions options;
   options.data_dir = "/data";
   options.name = "m" + std::to_string(number_);
@@ -133,7 +140,6 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   options.kept_entries = 30;
   options.append_bytes = 500;
   const uint64_t options_seed = options.seed = random_.next();
-  options.stepped = true;
   options.injected_bug = common_.bugs.injected_bug;
   options.acknowledge_before_sync = common_.bugs.forgetful;
   options.fatal = [this](const std::string& why) { dead_ = why; };
@@ -141,11 +147,16 @@ std::unique_ptr<Machine::Process> Machine::make_process() {
   parts.connect = [this](const backends::Identity& identity, node::Inbound& inbound) {
     return common_.network.connect(*this, identity.member, inbound);
   };
+  // No other machine runs during a start, so no peer could repair it.
+  parts.pass_time = [](base::Duration) { return false; };
   out->log = std::make_unique<WatchedLog>(std::move(options), parts, common_.truth);
   out->log->auth_bug = common_.bugs.auth;
   store::StoreOptions with = store_options(number_);
   // A third of the processes keep few values in memory.
   if (options_seed % 3 == 0) with.value_cache_bytes = 64;
+  if (common_.scarce_memory) make_memory_scarce(with);
+  out->memory_budget = with.memory_budget;
+  with.injected_deadlock = common_.bugs.deadlock;
   configure_leases(common_, *this, with.members);
   with.fatal = [this](const std::string& why) { dead_ = why; };
   with.members.strict = !common_.bugs.no_reconfiguration_check;
@@ -178,7 +189,9 @@ bool Machine::start() {
     const std::string why = error + dead_;
     end(End::kPower);
     if (explained) return false;
-    if (absl::StrContains(why, "no other copy is whole") && undo_damage()) return start();
+    const bool lacks_a_copy = absl::StrContains(why, "no other copy is whole") ||
+                              absl::StrContains(why, "the repair failed");
+    if (lacks_a_copy && undo_damage()) return start();
     common_.trace.crash("member cannot start: " + why);
     return false;
   }
@@ -233,6 +246,10 @@ WatchedLog& Machine::log() {
   return *process_->log;
 }
 
+const std::shared_ptr<base::MemoryBudget>& Machine::memory_budget() const {
+  return process_->memory_budget;
+}
+
 void Machine::arrive(Act act, Act lost) {
   if (!up()) {
     if (lost) std::move(lost)();
@@ -284,7 +301,8 @@ bool Machine::step_wal() {
   if (clock.moment() < std::max(wal_busy_until_, wal_stalled_until)) return false;
   in_wal_thread_ = true;
   const uint64_t syncs = unreported_syncs_;
-  const bool worked = log().step_wal();
+  // A step that finds nothing to do asks for no next one.
+  const bool worked = process_->threads.step("wal") && process_->threads.next_due(is_wal);
   const bool synced = unreported_syncs_ != syncs;
   in_wal_thread_ = false;
   const auto most = static_cast<uint64_t>((sync_time + wal_delay).count());
@@ -293,25 +311,61 @@ bool Machine::step_wal() {
   return worked && synced;
 }
 
+// The disk decides when the WAL's worker takes a step, so only step_wal() runs that one.
+bool Machine::is_blocked(const std::string& worker) const {
+  if (worker == "wal") return !in_wal_thread_;
+  return worker == "apply" && !ending_ && clock.moment() < apply_stalled_until;
+}
+
+// One thread is blocked, and nothing arrives meanwhile.
+void Machine::sleep(base::Duration time) {
+  clock.work(time);
+  slept_ += time;
+  if (slept_ < std::chrono::minutes(3)) return;  // longer than any wait with a limit
+  std::cout << "a thread of member " << number_ << " waits for ever\n" << std::flush;
+  if (common_.bugs.on_deadlock != nullptr) common_.bugs.on_deadlock();
+  std::abort();
+}
+
+// Their syncs are not the WAL's, of which Raft has yet to hear.
+void Machine::step_others() {
+  const uint64_t syncs = unreported_syncs_;
+  process_->threads.step_if([](const std::string& name) { return name != "log"; });
+  unreported_syncs_ = syncs;
+}
+
+// In simulated time. It is the present if a worker can take a step now.
+base::Duration Machine::next_due(std::optional<base::MonotonicTime> hub) const {
+  base::Duration next = clock.moment() + std::chrono::seconds(1);
+  const auto consider = [&](std::optional<base::MonotonicTime> due, base::Duration not_before) {
+    if (!due) return;
+    const base::Duration at = *due <= clock.now() ? clock.moment() : clock.when(*due);
+    next = std::min(next, std::max(at, not_before));
+  };
+  const tests::ManualThreads& threads = process_->threads;
+  consider(hub, {});
+  consider(threads.next_due(is_wal), std::max(wal_busy_until_, wal_stalled_until));
+  consider(threads.next_due([](const std::string& name) { return name == "apply"; }),
+           apply_stalled_until);
+  consider(
+      threads.next_due([](const std::string& name) { return name != "wal" && name != "apply"; }),
+      {});
+  return next;
+}
+
 // Returns when there is something to do again though nothing has come.
 base::Duration Machine::do_all() {
+  slept_ = {};
   for (int round = 0; round < 10'000; ++round) {
     while (step_wal()) {
     }
-    const std::optional<base::MonotonicTime> log = process_->log->step();
-    unreported_syncs_ = 0;
-    const base::Duration stall = apply_stalled_until - clock.moment();
-    const base::Duration rest = stall.count() > 0 ? stall : process_->store->step();
+    if (process_->threads.step("log")) unreported_syncs_ = 0;
+    step_others();
     const std::optional<base::MonotonicTime> hub = process_->hub->step();
     if (!dead_.empty()) return {};
     common_.raft_rules.look(process_->log->raft(), life_);
-    const base::MonotonicTime now = clock.now();
-    base::MonotonicTime next = now + rest;
-    if (log) next = std::min(next, *log);
-    if (hub) next = std::min(next, *hub);
-    if (step_wal() || process_->log->asked() || next <= now) continue;
-    const base::Duration wal = std::max(wal_busy_until_, wal_stalled_until);
-    return wal > clock.moment() ? std::min(wal, clock.when(next)) : clock.when(next);
+    const base::Duration next = next_due(hub);
+    if (next > clock.moment()) return next;
   }
   common_.trace.fault("member " + std::to_string(number_) + " comes to no rest");
   return common_.time.now() + std::chrono::seconds(1);

@@ -31,6 +31,9 @@ struct InjectedBugs {
   bool no_bootstrap_check = false;
   bool no_reconfiguration_check = false;
   AuthBug auth = AuthBug::kNone;
+  store::InjectedDeadlock deadlock = store::InjectedDeadlock::kNone;
+  // Called if a thread blocks for ever, which leaves no way to go on. Null: the program aborts.
+  void (*on_deadlock)() = nullptr;
 };
 
 // What all machines share.
@@ -41,6 +44,8 @@ struct Common {
   Network& network;
   RaftRules& raft_rules;
   InjectedBugs bugs;
+  // So little that entries and requests wait for it, and a snapshot replaces a released state.
+  bool scarce_memory = false;
 };
 
 enum class End : uint8_t {
@@ -89,6 +94,8 @@ class Machine {
   model::Cluster& cluster();
   watch::Hub& hub();
   WatchedLog& log();
+  // Null unless memory is scarce.
+  const std::shared_ptr<base::MemoryBudget>& memory_budget() const;
   uint64_t life() const { return life_; }  // a number that no other process here has
 
   // Something comes from outside, now or when the pause is over. If the process ends before, or is
@@ -116,6 +123,10 @@ class Machine {
   void run();
   base::Duration do_all();
   bool step_wal();
+  void step_others();
+  bool is_blocked(const std::string& worker) const;
+  base::Duration next_due(std::optional<base::MonotonicTime> hub) const;
+  void sleep(base::Duration time);
   void wake(base::Duration time);
   bool may_die(const std::string& why);
   bool passes_bootstrap_check();
@@ -139,6 +150,7 @@ class Machine {
   std::string earlier_database_;  // as of the last damage_database()
   base::Duration wal_busy_until_{0};
   bool in_wal_thread_ = false;
+  base::Duration slept_{0};        // since the process last came to rest
   uint64_t unreported_syncs_ = 0;  // since the log thread's last step, so Raft may not know yet
   bool ending_ = false;
   bool rotten_ = false, lost_ = false, disk_full_ = false;

@@ -56,6 +56,30 @@ class Network::Side final : public node::Network {
       peer->inbound.on_state_wanted(id, at_least, respond);
     });
   }
+  void ask_for_trial(const std::vector<std::string>& urls, Term term, base::Duration timeout,
+                     base::Done<absl::Status> done) override {
+    Side* peer = at(urls);
+    if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
+    // Every third machine is of an earlier release.
+    if (peer->machine.number() % 3 == 0)
+      return std::move(done)(absl::UnimplementedError("an earlier release"));
+    const auto respond =
+        [&asker = machine, life = machine.life(),
+         done = std::make_shared<base::Done<absl::Status>>(std::move(done))](absl::Status status) {
+          if (!asker.up() || asker.life() != life || *done == nullptr) return;
+          std::exchange(*done, nullptr)(std::move(status));
+        };
+    all_.time_.after(timeout, [&asker = machine, respond] {
+      asker.arrive([respond] { respond(absl::DeadlineExceededError("no response")); });
+    });
+    all_.deliver(machine, peer->self, [&all = all_, asker = self, term, respond](Machine& there) {
+      all.sides_.at(there.id())
+          ->inbound.on_trial_wanted(
+              term, [&all, &there, asker, respond](const absl::Status& outcome) {
+                all.deliver(there, asker, [respond, outcome](Machine&) { respond(outcome); });
+              });
+    });
+  }
 
   Machine& machine;
   const MemberId self;

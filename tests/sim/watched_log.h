@@ -30,43 +30,26 @@ class WatchedLog final : public backends::Log,
   backends::Storage& storage() override { return *this; }
   std::shared_ptr<backends::ValueStore> values() override { return log_.values(); }
   void append(std::vector<backends::Proposal> proposals) override {
-    asked_ = true;
     log_.append(std::move(proposals));
   }
   void read_barrier(base::Done<backends::BarrierReply> done) override {
     if (skip_barriers) return std::move(done)({});
-    asked_ = true;
     log_.read_barrier(std::move(done));
   }
   void move_leadership(MemberId to, base::Done<model::Error> done) override {
-    asked_ = true;
     log_.move_leadership(to, std::move(done));
   }
   void view_members(base::Done<backends::MembersView> done) override {
-    asked_ = true;
     log_.view_members(std::move(done));
   }
-  void step_down(base::Done<model::Error> done) override {
-    asked_ = true;
-    log_.step_down(std::move(done));
-  }
+  void step_down(base::Done<model::Error> done) override { log_.step_down(std::move(done)); }
   void on_applied(Index index) override { log_.on_applied(index); }
   backends::LogStatus status() override { return log_.status(); }
   void reclaim(base::Done<model::Error> done) override { log_.reclaim(std::move(done)); }
-  void report_damage(const backends::ValueStore& values) override {
-    asked_ = true;
-    log_.report_damage(values);
-  }
+  void report_damage(const backends::ValueStore& values) override { log_.report_damage(values); }
   backends::Damage damage() const override { return log_.damage(); }
   void stop() override { log_.stop(); }
 
-  std::optional<base::MonotonicTime> step() {
-    asked_ = false;
-    return log_.step_without_wal();
-  }
-  bool step_wal() { return log_.step_wal(); }
-  // Something was asked of it since the last step().
-  bool asked() const { return asked_; }
   bool leads() const { return leads_; }
   const core::Raft& raft() const { return log_.raft(); }
   // Null while the store is busy.
@@ -85,6 +68,7 @@ class WatchedLog final : public backends::Log,
                  backends::AppendFailure why) override {
     store_->on_failed(proposals, why);
   }
+  bool is_awaited(backends::ProposalId proposal) override { return store_->is_awaited(proposal); }
   void on_leadership(const backends::Leadership& leadership) override {
     truth_.leads(leadership.leader, leadership.term);
     leads_ = leadership.is_leader;
@@ -102,7 +86,7 @@ class WatchedLog final : public backends::Log,
 
   Truth& truth_;
   backends::LogListener* store_ = nullptr;
-  bool asked_ = false, leads_ = false;
+  bool leads_ = false;
   native::NativeLog log_;
 };
 

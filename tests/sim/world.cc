@@ -6,13 +6,14 @@
 
 namespace keelson::sim {
 
-World::World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud)
+World::World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud,
+             bool scarce_memory)
     : random(seed),
       trace(time, aloud),
       truth(trace),
       network(time, trace, random.next()),
       raft_rules(trace),
-      common{time, trace, truth, network, raft_rules, bugs} {
+      common{time, trace, truth, network, raft_rules, bugs, scarce_memory} {
   std::vector<model::Member> initial_members;
   for (size_t i = 1; i <= members; ++i) {
     const std::string name = "m" + std::to_string(i);
@@ -67,17 +68,24 @@ bool World::converged() {
 }
 
 std::string World::hashes() {
+  const auto replies = std::make_shared<std::map<int, model::HashReply>>();
+  for (auto& machine : machines) {
+    if (machine->removed()) continue;
+    machine->arrive([this, &machine, replies] {
+      machine->store().hash_kv(truth.latest(),
+                               [replies, number = machine->number()](model::HashReply reply) {
+                                 replies->emplace(number, reply);
+                               });
+    });
+  }
+  if (!run_until(time.now() + std::chrono::seconds(1))) return "";
   std::map<uint32_t, std::string> found;
   for (auto& machine : machines) {
     if (machine->removed()) continue;
-    bool came = false;
-    machine->arrive([&] {
-      machine->store().hash_kv(truth.latest(), [&](model::HashReply reply) {
-        came = reply.error == model::Error::kNone;
-        found[reply.hash] += " " + std::to_string(machine->number());
-      });
-    });
-    if (!came) return "member " + std::to_string(machine->number()) + " gives no hash";
+    const auto reply = replies->find(machine->number());
+    if (reply == replies->end() || reply->second.error != model::Error::kNone)
+      return "member " + std::to_string(machine->number()) + " gives no hash";
+    found[reply->second.hash] += " " + std::to_string(machine->number());
   }
   if (found.size() == 1) return "";
   std::string out = "the hashes of the members differ:";

@@ -13,7 +13,7 @@
 namespace keelson::sim {
 
 struct World {
-  World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud);
+  World(uint64_t seed, size_t members, const InjectedBugs& bugs, bool aloud, bool scarce_memory);
 
   // Lets time pass until then, or until a promise is broken: false.
   bool run_until(base::Duration end);
@@ -36,6 +36,7 @@ struct World {
   Common common;
   model::Caller caller;       // of clients that must not be denied: root in a story with auth
   bool auth_enabled = false;  // after the last committed entry
+  int64_t unanswered = 0;     // requests that a store has got, and owes a response to
   std::vector<std::unique_ptr<Machine>> machines;
 };
 

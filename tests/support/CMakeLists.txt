@@ -20,7 +20,7 @@ target_link_libraries(support_raft PUBLIC raft_core)
 
 # The modules that have injected bugs (api/base/injected_bug.h), with the bugs compiled in. The linker
 # prefers these objects to those in the modules' libraries.
-foreach(module raft_core raft_node backends_native shim_watch)
+foreach(module raft_core raft_node backends_native backends_store shim_watch)
   get_target_property(sources ${module} SOURCES)
   add_library(${module}_with_bugs OBJECT ${sources})
   keelson_own_code(${module}_with_bugs)

@@ -2,6 +2,7 @@
 // called. Members can be cut off.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -35,6 +36,10 @@ class LocalNetwork {
       cut_off_.erase(member);
     }
   }
+  // Likewise for the link between two members.
+  void cut_link(MemberId a, MemberId b) { cut_links_.insert(std::minmax(a, b)); }
+  // It runs no trial elections, as etcd and earlier releases.
+  void make_older(MemberId member) { older_.insert(member); }
   // Everything that lies there now, in its order. False: that was nothing.
   bool deliver() {
     std::deque<Parcel> now = std::exchange(under_way_, {});
@@ -98,8 +103,21 @@ class LocalNetwork {
       if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
       peer->on_state_wanted(self_, at_least, std::move(done));
     }
+    void ask_for_trial(const std::vector<std::string>& urls, Term term, base::Duration,
+                       base::Done<absl::Status> done) override {
+      node::Inbound* peer = all_.at(self_, urls);
+      if (peer == nullptr) return std::move(done)(absl::UnavailableError("unreachable"));
+      if (all_.older_.contains(all_.urls_.at(urls.front())))
+        return std::move(done)(absl::UnimplementedError("an earlier release"));
+      // The answer may come after this side's end.
+      peer->on_trial_wanted(term, [alive = std::weak_ptr(alive_),
+                                   done = std::move(done)](const absl::Status& outcome) mutable {
+        if (!alive.expired()) std::move(done)(outcome);
+      });
+    }
 
    private:
+    const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
     LocalNetwork& all_;
     const MemberId self_;
     std::set<MemberId> removed_;
@@ -114,6 +132,7 @@ class LocalNetwork {
   };
 
   bool reaches(MemberId from, MemberId to) const {
+    if (cut_links_.contains(std::minmax(from, to))) return false;
     return !cut_off_.contains(from) && !cut_off_.contains(to) && inbound_.contains(to);
   }
   node::Inbound* at(MemberId from, const std::vector<std::string>& urls) {
@@ -147,7 +166,8 @@ class LocalNetwork {
 
   std::map<MemberId, node::Inbound*> inbound_;
   std::map<std::string, MemberId> urls_;
-  std::set<MemberId> cut_off_;
+  std::set<MemberId> cut_off_, older_;
+  std::set<std::pair<MemberId, MemberId>> cut_links_;
   std::deque<Parcel> under_way_, held_;
   bool holds_snapshots_ = false;
   int snapshots_ = 0, failed_snapshots_ = 0, lost_snapshots_ = 0;

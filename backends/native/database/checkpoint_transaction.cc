@@ -108,6 +108,14 @@ StepResult CheckpointTransaction::step(uint64_t max_bytes, uint32_t log_crc) {
   return {};
 }
 
+StepResult CheckpointTransaction::sync_written() {
+  absl::Status error = transaction_->write_pages();
+  if (error.ok()) error = out_.sync_written();
+  if (error.ok()) return {Outcome::kMore};
+  file_.roll_back(out_);
+  return abort(StepResult::of(error));
+}
+
 StepResult CheckpointTransaction::abort(StepResult result) {
   if (file_.contents() != nullptr) file_.rows()->keep_first(rows_before_);
   if (result.outcome != Outcome::kNoRoom) file_.set_contents(std::nullopt);

@@ -24,6 +24,9 @@ class CheckpointTransaction {
   // or kNeedsRewrite the file has its earlier state, unless a sync has failed.
   // `log_crc` is as in bbolt::Stamp. REQUIRES: all earlier steps gave kMore.
   StepResult step(uint64_t max_bytes, uint32_t log_crc);
+  // Writes and syncs what the steps so far have buffered. kMore, or a failure as from step().
+  // REQUIRES: the last step gave kMore.
+  StepResult sync_written();
 
  private:
   absl::Status begin();

@@ -6,16 +6,16 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/base/status.h"
-#include "api/base/waiter.h"
+#include "backends/native/database/checkpoint_pace.h"
 #include "backends/native/replication/members_snapshot.h"
 
 namespace keelson::native {
 
 namespace {
-// The thread looks again after so many appended bytes.
+// The worker looks again after so many appended bytes.
 constexpr uint64_t kLookEvery = uint64_t{512} << 10;
-constexpr uint64_t kMaxPacedBytes = uint64_t{32} << 20;  // of the WAL, since the last checkpoint
 // The state cannot be had while compaction removes rows; one that is asked for waits for that.
 constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
 constexpr base::Duration kStateTimeout = std::chrono::minutes(1);
@@ -28,58 +28,99 @@ CheckpointSchedule::Limits schedule_limits(const NativeOptions& options) {
   return {.record_bytes = options.checkpoint_bytes,
           .record_entries = options.snapshot_count,
           .by_time = options.keep_database_current,
-          .request_interval = options.stepped ? base::Duration::zero() : kRequestInterval};
+          .request_interval = kRequestInterval};
+}
+
+bool is_checkpoint(Planner::Task task) {
+  return task == Planner::Task::kSave || task == Planner::Task::kSaveAndRecord;
 }
 }  // namespace
 
-Checkpointer::Checkpointer(const CheckpointParts& parts, ReencryptionParts reencryption)
-    : parts_(parts),
-      planner_(schedule_limits(parts.options), parts.database.saved_index().value()),
-      segments_(parts.files, parts.system.logger,
-                std::min(kLookEvery, parts.options.checkpoint_bytes), parts.disk.wal_bytes()),
-      reencryption_(std::move(reencryption)) {}
+Checkpointer::Checkpointer(CheckpointParts parts, ReencryptionParts reencryption)
+    : parts_(std::move(parts)),
+      planner_(schedule_limits(parts_.options), parts_.database.saved_index().value()),
+      segments_(parts_.files, parts_.system.logger,
+                std::min(kLookEvery, parts_.options.checkpoint_bytes), parts_.disk.wal_bytes()),
+      reencryption_(std::move(reencryption)),
+      worker_(parts_.system.threads, "checkpoint", [this] { return work(); }) {}
 
-// --- The thread ---
+// --- The start and the stop ---
 
 void Checkpointer::start() {
   {
-    base::Lock lock(mutex_);
-    KEELSON_CHECK(!running_, "the checkpointer is started once");
+    const base::Lock lock(mutex_);
     running_ = true;
   }
   measure_disk();
-  if (!parts_.options.stepped) {
-    thread_ = parts_.system.threads.start("checkpoint", [this] { run(); });
-  }
+  worker_.start();
 }
 
 void Checkpointer::stop() {
   {
-    base::Lock lock(mutex_);
+    const base::Lock lock(mutex_);
     if (!std::exchange(running_, false)) return;
   }
-  wake_.notify_one();
-  thread_.reset();
+  worker_.stop();
+  // A file with half a transaction could only be rewritten.
+  if (step_) (void)continue_step();
+  KEELSON_CHECK(!step_, "nothing is paced or waits for the WAL during a stop");
   parts_.database.abandon_rewrite();
-  planner_.report({Task::kRewrite, {}, 0}, Outcome::kPostponed, {}, 0);
+  planner_.abandon_replacement();
   take_defragmentations();
   for (Defragmentation& each : std::exchange(serving_, {}))
     std::move(each.done)(model::Error::kStopped);
 }
 
-void Checkpointer::wake() {
-  {
-    base::Lock lock(mutex_);
-    woken_ = true;
-  }
-  wake_.notify_one();
+StepResult Checkpointer::save() {
+  KEELSON_CHECK(!worker_.running(), "one checkpoint is written at a time");
+  StepResult result = run_whole_step(Task::kSaveAndRecord);
+  while (result.outcome == Outcome::kNeedsRewrite || result.outcome == Outcome::kMore)
+    result = run_whole_step(Task::kRewrite);
+  return result;
 }
+
+// The log thread does not run, so the WAL would not catch up.
+StepResult Checkpointer::run_whole_step(Task task) {
+  begin_step(task);
+  StepResult result = continue_step();
+  if (!result.suspended()) return result;
+  KEELSON_CHECK(result.outcome == Outcome::kWaitsForWal, "only the worker paces a checkpoint");
+  step_.reset();
+  parts_.database.abandon_rewrite();
+  planner_.abandon_replacement();
+  return {Outcome::kPostponed};
+}
+
+void Checkpointer::save_at_stop(Index committed) {
+  base::Duration waited{0};
+  const auto wait = [this, &waited] {
+    parts_.system.threads.sleep(kAskAgain);
+    waited += kAskAgain;
+  };
+  if (KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kStopWaitsForStore)) {
+    while (parts_.store_applied() <= committed) wait();
+  }
+  while (parts_.store_applied() < committed && waited < kApplyTimeout) wait();
+  committed = std::max(committed, parts_.store_applied());
+  while (Index(planner_.schedule().recorded()) < committed) {
+    if (save().outcome != Outcome::kPostponed || waited >= kStateTimeout) break;
+    wait();
+  }
+  const Index saved = parts_.database.saved_index();
+  if (saved >= committed) return;
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "member/snap/db lacks the latest writes; they are in the write-ahead log",
+              {"snapshot-index", saved.value()}, {"commit-index", committed.value()});
+}
+
+// --- Other threads ---
 
 void Checkpointer::log_grew(uint64_t bytes, Index last) {
   if (bytes == 0) return;
   parts_.disk.add_written(bytes, last);
   if (!segments_.on_batch(bytes, parts_.disk.wal_bytes())) return;
-  if (parts_.disk.tight()) parts_.files.set_tight(true);  // the thread may be busy for long
+  // The worker does this too, but may be busy for long.
+  if (parts_.disk.level() >= DiskLevel::kTight) parts_.files.set_tight(true);
   wake();
 }
 
@@ -89,122 +130,166 @@ void Checkpointer::released() {
 }
 
 void Checkpointer::request_checkpoint() {
-  if (!requested_.load(std::memory_order_relaxed) && !requested_.exchange(true)) wake();
+  if (requested_.load(std::memory_order_relaxed)) return;
+  if (!requested_.exchange(true)) wake();
 }
 
 void Checkpointer::defragment(base::Done<model::Error> done) {
-  {
-    base::Lock lock(mutex_);
-    if (running_) {
-      asked_.push_back({parts_.system.clock.now(), std::move(done)});
-      woken_ = true;
-      wake_.notify_one();
-      return;
-    }
-  }
-  std::move(done)(model::Error::kStopped);
-}
-
-// Neither a change of the keys nor the age of the file is signalled.
-void Checkpointer::run() {
   base::Lock lock(mutex_);
-  while (running_) {
-    const bool pending = requested_ || !asked_.empty() || !serving_.empty();
-    lock.wait_for(wake_, pending ? kAskAgain : Planner::kInterval,
-                  [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !running_ || woken_; });
-    if (!running_) return;
-    woken_ = false;
+  if (!running_) {
     lock.unlock();
-    const bool more = run_round();
-    lock.lock();
-    woken_ = woken_ || more;
+    return std::move(done)(model::Error::kStopped);
   }
+  asked_.push_back({now(), std::move(done)});
+  lock.unlock();
+  wake();
 }
 
-bool Checkpointer::step() {
-  KEELSON_CHECK(parts_.options.stepped, "step() takes the place of the thread");
-  return run_round();
+std::optional<base::MonotonicTime> Checkpointer::unsaved_since() const {
+  if (parts_.store_applied() <= parts_.database.saved_index()) return std::nullopt;
+  return current_at_.load();
 }
 
-// A spare comes first, for the log would wait for it.
-bool Checkpointer::run_round() {
-  bool more = segments_.step(parts_.disk.wal_bytes());
+// --- Rounds ---
+
+// Runs a round until it ends or its step is suspended.
+base::Duration Checkpointer::work() {
+  if (!round_) round_ = begin_round();
+  while (true) {
+    if (!step_) {
+      const Task task = choose_task();
+      if (task == Task::kNothing) break;
+      begin_step(task);
+    }
+    const Outcome outcome = continue_step().outcome;
+    if (outcome == Outcome::kWaitsForWal) return base::Worker::kWhenWoken;
+    if (outcome == Outcome::kPauses) return kCheckpointPause;
+    if (outcome == Outcome::kMore || planner_.saves_next()) round_->more = true;
+  }
+  const bool more = round_->more;
+  round_.reset();
+  return more ? base::Worker::kAtOnce : idle_time();
+}
+
+Checkpointer::Round Checkpointer::begin_round() {
+  Round round;
+  // A spare comes first, for the log would wait for it.
+  round.more = segments_.step(parts_.disk.wal_bytes());
   parts_.database.free_replaced();
-  if (!planner_.busy()) take_defragmentations();
-  const bool reencrypt = !planner_.busy() && reencryption_.step(parts_.listener.store_applied());
-  for (;;) {
-    measure_disk();
-    const base::MonotonicTime now = parts_.system.clock.now();
-    const Task task = planner_.next(
-        now,
-        {.log = {parts_.listener.store_applied().value(), parts_.database.saved_index().value(),
-                 parts_.disk.wal_bytes(), requested_, parts_.disk.tight()},
-         .defragment = !serving_.empty(),
-         .reencrypt = reencrypt,
-         .damage = parts_.database.damaged()});
-    current_at_ = planner_.schedule().stale_since().value_or(now);
-    if (task == Task::kNothing) return more;
-    const Outcome outcome = perform(task).outcome;
-    more = more || outcome == Outcome::kMore || planner_.saves_next();
-  }
+  // A replacement that is under way serves only what was asked for before it began.
+  if (planner_.busy()) return round;
+  take_defragmentations();
+  round.reencrypt = reencryption_.step(parts_.store_applied());
+  return round;
+}
+
+Checkpointer::Task Checkpointer::choose_task() {
+  measure_disk();
+  Planner::Observation seen;
+  seen.log.applied = parts_.store_applied().value();
+  seen.log.saved = parts_.database.saved_index().value();
+  seen.log.wal_bytes = parts_.disk.wal_bytes();
+  seen.log.requested = requested_;
+  seen.log.tight_disk = parts_.disk.level() >= DiskLevel::kTight;
+  seen.defragment = !serving_.empty();
+  seen.reencrypt = round_->reencrypt;
+  seen.damage = parts_.database.damaged();
+  const base::MonotonicTime time = now();
+  const Task task = planner_.next(time, seen);
+  current_at_ = planner_.schedule().stale_since().value_or(time);
+  return task;
+}
+
+// Neither a change of the keys nor the age of the file is signalled, so the worker always returns.
+base::Duration Checkpointer::idle_time() {
+  if (requested_ || !serving_.empty()) return kAskAgain;
+  const base::Lock lock(mutex_);
+  return asked_.empty() ? Planner::kInterval : kAskAgain;
 }
 
 void Checkpointer::measure_disk() {
   parts_.disk.measure(parts_.database.usage());
-  parts_.files.set_tight(parts_.disk.tight());
+  parts_.files.set_tight(parts_.disk.level() >= DiskLevel::kTight);
 }
 
 // --- Steps ---
 
-StepResult Checkpointer::perform(Task task) {
-  const Planner::Step step{task, parts_.system.clock.now(), parts_.disk.wal_bytes()};
-  const bool replacing = planner_.busy() || task == Task::kRewrite;
-  StepResult result;
-  if (task == Task::kSave || task == Task::kSaveAndRecord) {
-    result = append(task == Task::kSaveAndRecord);
-  } else if (task == Task::kRewrite) {
-    result = rewrite();
-  } else if (task == Task::kVerify) {
+void Checkpointer::begin_step(Task task) {
+  KEELSON_CHECK(!step_, "no step begins while another is suspended");
+  step_ = {.planned = {task, now(), parts_.disk.wal_bytes()},
+           .replacing = planner_.busy() || task == Task::kRewrite,
+           .serves_request = is_checkpoint(task) && requested_.exchange(false)};
+}
+
+// Ends the step, unless the result is suspended.
+StepResult Checkpointer::continue_step() {
+  const CurrentStep step = *step_;
+  StepResult result = perform(step);
+  if (result.suspended()) return result;
+  step_.reset();
+  planner_.report(step.planned, result.outcome, now(), parts_.database.saved_index().value());
+  const bool replacement_ended = step.replacing && !planner_.busy();
+  if (replacement_ended) end_defragmentations(result);
+  return result;
+}
+
+StepResult Checkpointer::perform(const CurrentStep& step) {
+  const Task task = step.planned.task;
+  if (is_checkpoint(task)) return append(step);
+  if (task == Task::kRewrite) return rewrite(step);
+  if (task == Task::kVerify) {
     parts_.database.scrub();
-  } else {
-    result = reclaim(task);
+    return {};
   }
-  planner_.report(step, result.outcome, parts_.system.clock.now(),
-                  parts_.database.saved_index().value());
-  if (replacing && !planner_.busy() && !serving_.empty()) end_defragmentations(result);
-  return result;
+  return reclaim(task);
 }
 
-StepResult Checkpointer::append(bool record) {
-  const base::MonotonicTime started = parts_.system.clock.now();
-  const bool requested = requested_.exchange(false);
-  // Writes may wait for the memory or the disk space that it frees, and under a heavy load small
-  // pieces would cost more CPU time than they save in latency.
-  const auto urgent = [this, requested] {
-    const base::Lock lock(mutex_);
-    return parts_.options.stepped || !running_ || planner_.busy() || !serving_.empty() ||
-           !asked_.empty() || requested || requested_ || parts_.disk.tight() ||
-           parts_.disk.unsaved(parts_.database.saved_index()) > kMaxPacedBytes;
-  };
+StepResult Checkpointer::append(const CurrentStep& step) {
+  const std::optional<uint64_t> piece = piece_bytes(step);
+  if (KEELSON_INJECTED(parts_.options.injected_bug ==
+                       core::InjectedBug::kCheckpointPausesForEver)) {
+    if (piece) return {Outcome::kPauses};
+  }
   wal::SnapshotRecord saved;
-  StepResult result = parts_.database.append(record ? &saved : nullptr, urgent);
-  if (result.done()) on_saved(started, record ? &saved : nullptr);
+  wal::SnapshotRecord* record = step.planned.task == Task::kSaveAndRecord ? &saved : nullptr;
+  StepResult result = parts_.database.append(record, piece);
+  if (result.suspended()) return result;
+  if (result.done()) {
+    on_saved(step.planned.started, record);
+    return result;
+  }
   if (result.failed()) on_failed(result, /*needed=*/true);
-  if (!result.done() && requested) requested_ = true;
+  if (step.serves_request) requested_ = true;
   return result;
 }
 
-StepResult Checkpointer::rewrite() {
-  const base::MonotonicTime started = parts_.system.clock.now();
+std::optional<uint64_t> Checkpointer::piece_bytes(const CurrentStep& step) {
+  PaceFacts facts;
+  facts.store_waits = step.serves_request || requested_;
+  facts.replacing = planner_.busy() || !serving_.empty();
+  facts.disk = parts_.disk.level();
+  facts.unsaved_bytes = parts_.disk.unsaved(parts_.database.saved_index());
+  facts.elapsed = now() - step.planned.started;
+  facts.file_slack_bytes = parts_.options.file_slack_bytes;
+  const base::Lock lock(mutex_);
+  facts.serving = running_;
+  if (!asked_.empty()) facts.replacing = true;
+  return choose_pace(facts).piece_bytes;
+}
+
+StepResult Checkpointer::rewrite(const CurrentStep& step) {
   const Planner::Reasons reasons = planner_.reasons();
   wal::SnapshotRecord saved;
   StepResult result = parts_.database.rewrite(saved, /*optional=*/!reasons.checkpoint);
-  const bool in_place = reasons.defragment && result.outcome == Outcome::kNoRoom;
-  if (in_place) parts_.database.begin_defragmentation();
-  if (result.done()) on_saved(started, &saved);
-  if (result.failed() && (!in_place || reasons.checkpoint)) on_failed(result, reasons.checkpoint);
+  const bool no_room = result.outcome == Outcome::kNoRoom;
+  const bool goes_on_in_place = Planner::goes_on_in_place(reasons, result.outcome);
+  if (goes_on_in_place) parts_.database.begin_defragmentation();
+  if (result.done()) on_saved(step.planned.started, &saved);
+  if (result.failed()) {
+    if (reasons.checkpoint || !goes_on_in_place) on_failed(result, reasons.checkpoint);
+  }
   // An unreadable value has been reported by the store.
-  if (reasons.damage && result.outcome == Outcome::kNoRoom) parts_.listener.on_damage();
+  if (reasons.damage && no_room) parts_.on_damage();
   if (!reasons.reencrypt) return result;
   if (result.outcome == Outcome::kPostponed) reencryption_.on_rewrite_postponed();
   if (result.failed()) reencryption_.on_rewrite_failed(result.error);
@@ -216,8 +301,11 @@ StepResult Checkpointer::rewrite() {
 }
 
 StepResult Checkpointer::reclaim(Task task) {
-  StepResult result = parts_.database.reclaim();
-  if (result.failed() || (task == Task::kDefragmentInPlace && !result.error.ok())) {
+  const bool client_waits = task == Task::kDefragmentInPlace;
+  StepResult result = parts_.database.reclaim(client_waits);
+  // Nobody needs to hear that reclaiming has to wait for a reader, unless a client waits for it.
+  const bool is_worth_a_warning = client_waits ? !result.error.ok() : result.failed();
+  if (is_worth_a_warning) {
     KEELSON_LOG(parts_.system.logger, kWarn, "failed to reclaim space in the database file",
                 {"error", base::error_text(result.error)});
   }
@@ -237,10 +325,9 @@ void Checkpointer::on_saved(base::MonotonicTime started, wal::SnapshotRecord* re
   }
   KEELSON_LOG(parts_.system.logger, kInfo, "saved snapshot",
               {"snapshot-index", record->index.value()},
-              {"snapshot-bytes", parts_.database.saved_bytes()},
-              {"took", parts_.system.clock.now() - started});
+              {"snapshot-bytes", parts_.database.saved_bytes()}, {"took", now() - started});
   // A member that joins has applied nothing yet, and every log begins with that record.
-  if (record->index != Index()) parts_.listener.on_checkpoint(std::move(*record));
+  if (record->index != Index()) parts_.on_checkpoint(std::move(*record));
 }
 
 // `needed`: checkpoints do not go on without it.
@@ -255,7 +342,7 @@ void Checkpointer::on_failed(const StepResult& result, bool needed) {
 void Checkpointer::take_room_from_wal() {
   measure_disk();
   segments_.drop_spare(parts_.disk.wal_bytes());
-  parts_.listener.on_no_room();
+  parts_.on_no_room();
 }
 
 void Checkpointer::take_defragmentations() {
@@ -265,48 +352,13 @@ void Checkpointer::take_defragmentations() {
 }
 
 void Checkpointer::end_defragmentations(const StepResult& result) {
-  const bool postponed = result.outcome == Outcome::kPostponed;
-  if (postponed && parts_.system.clock.now() - serving_.front().asked < kStateTimeout) return;
-  const model::Error error = result.done() ? model::Error::kNone
-                             : postponed   ? model::Error::kTimeout
-                                           : model::Error::kNotReclaimed;
+  if (serving_.empty()) return;
+  model::Error error = result.done() ? model::Error::kNone : model::Error::kNotReclaimed;
+  if (result.outcome == Outcome::kPostponed) {
+    if (now() - serving_.front().asked < kStateTimeout) return;  // the next round tries again
+    error = model::Error::kTimeout;
+  }
   for (Defragmentation& each : std::exchange(serving_, {})) std::move(each.done)(error);
-}
-
-std::optional<base::MonotonicTime> Checkpointer::unsaved_since() const {
-  if (parts_.listener.store_applied() <= parts_.database.saved_index()) return std::nullopt;
-  return current_at_.load();
-}
-
-// --- The start and the stop ---
-
-StepResult Checkpointer::save() {
-  KEELSON_CHECK(thread_ == nullptr, "one checkpoint is written at a time");
-  StepResult result = perform(Task::kSaveAndRecord);
-  while (result.outcome == Outcome::kNeedsRewrite || result.outcome == Outcome::kMore)
-    result = perform(Task::kRewrite);
-  return result;
-}
-
-void Checkpointer::save_at_stop(Index committed) {
-  // False: `timeout` has passed, or no other thread runs that could make progress.
-  auto wait = [this, waited = base::Duration::zero()](base::Duration timeout) mutable {
-    if (parts_.options.stepped || waited >= timeout) return false;
-    base::Waiter().sleep(kAskAgain);
-    waited += kAskAgain;
-    return true;
-  };
-  while (parts_.listener.store_applied() < committed && wait(kApplyTimeout)) {
-  }
-  committed = std::max(committed, parts_.listener.store_applied());
-  while (Index(planner_.schedule().recorded()) < committed &&
-         save().outcome == Outcome::kPostponed && wait(kStateTimeout)) {
-  }
-  const Index saved = parts_.database.saved_index();
-  if (saved >= committed) return;
-  KEELSON_LOG(parts_.system.logger, kWarn,
-              "member/snap/db lacks the latest writes; they are in the write-ahead log",
-              {"snapshot-index", saved.value()}, {"commit-index", committed.value()});
 }
 
 }  // namespace keelson::native

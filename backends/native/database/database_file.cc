@@ -80,6 +80,12 @@ bool DatabaseFile::is_shared() const {
   return !names.ok() || *names > 1 || !rows_->file().is_only_handle();
 }
 
+bool DatabaseFile::is_only_assumed_shared() const {
+  const absl::StatusOr<uint64_t> names = rows_->file().names();
+  if (!names.ok() || *names > 1) return false;
+  return rows_->file().other_handles() == base::File::OtherHandles::kUnknown;
+}
+
 bool DatabaseFile::may_free_pages() {
   if (!is_shared()) return true;
   disregarded_reader_ = disregarded_reader_ || short_of_space_;

@@ -71,6 +71,8 @@ class DatabaseFile {
   // Whether replaced pages may be freed: a shared file gives them up only to prevent NOSPACE.
   bool may_free_pages();
   void set_short_of_space(bool short_of_space) { short_of_space_ = short_of_space; }
+  // Whether is_shared() only holds because the system cannot tell, as for a file of another owner.
+  bool is_only_assumed_shared() const;
   // Whether may_free_pages() has disregarded a reader since the last call.
   bool take_disregarded_reader() { return std::exchange(disregarded_reader_, false); }
   // Frees the replaced pages now instead of two transactions later. Returns the free end of the

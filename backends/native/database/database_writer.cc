@@ -9,19 +9,11 @@
 #include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
-#include "backends/native/database/without_compacted_values.h"
 #include "backends/native/entries/log_members.h"
 #include "backends/native/entries/read_roster.h"
 #include "backends/native/replication/members_snapshot.h"
 
 namespace keelson::native {
-
-namespace {
-bool is_compacting(const backends::CheckpointSource& source) {
-  return backends::find_row(source, backends::Bucket::kMeta, kScheduledCompactionRow) !=
-         backends::find_row(source, backends::Bucket::kMeta, kFinishedCompactionRow);
-}
-}  // namespace
 
 DatabaseWriter::DatabaseWriter(DatabaseWriterParts parts, std::shared_ptr<Database> database,
                                Index saved_index, uint64_t saved_bytes)
@@ -33,15 +25,29 @@ DatabaseWriter::DatabaseWriter(DatabaseWriterParts parts, std::shared_ptr<Databa
 }
 
 // The source comes first: if it is not older than the last snapshot, that one is loaded.
-DatabaseWriter::State DatabaseWriter::with_database(
-    std::unique_ptr<backends::CheckpointSource> source) {
-  if (source != nullptr && !parts_.saved_in_log.await(source->index()) &&
-      !KEELSON_INJECTED(parts_.options.injected_bug == core::InjectedBug::kCheckpointAheadOfWal))
-    return {};
+DatabaseWriter::State DatabaseWriter::take_state(Pin pin) {
+  std::unique_ptr<backends::CheckpointSource> source = std::move(awaited_);
+  if (source == nullptr) {
+    backends::LogListener& store = parts_.listener;
+    source = pin == Pin::kPinned ? store.checkpoint() : store.unpinned_checkpoint();
+  }
+  if (source == nullptr) return {Outcome::kPostponed};
+
+  const core::InjectedBug bug = parts_.options.injected_bug;
+  Index needed = source->index();
+  if (KEELSON_INJECTED(bug == core::InjectedBug::kCheckpointAheadOfWal)) needed = Index();
+  if (KEELSON_INJECTED(bug == core::InjectedBug::kCheckpointWaitsForWal)) needed = needed.next();
+  const SavedIndex::Answer in_wal = parts_.saved_in_log.ask(needed);
+  if (in_wal == SavedIndex::Answer::kNever) return {Outcome::kPostponed};
+  if (in_wal == SavedIndex::Answer::kNotYet) {
+    awaited_ = std::move(source);
+    return {Outcome::kWaitsForWal};
+  }
+
   const base::Lock lock(naming_);
-  if (source == nullptr || source->index() < adopted_ || sync_failed_ || suspended_) return {};
+  if (source->index() < adopted_ || sync_failed_ || suspended_) return {Outcome::kPostponed};
   KEELSON_CHECK(source->index() >= saved_index(), "the database file never goes back");
-  return {std::move(source), database_};
+  return {Outcome::kDone, std::move(source), database_};
 }
 
 bool DatabaseWriter::is_current(const Database& database) {
@@ -49,23 +55,8 @@ bool DatabaseWriter::is_current(const Database& database) {
   return database_.get() == &database;
 }
 
-// The log needs room on its own disk, which need not be this one.
-std::optional<RoomToLeave> DatabaseWriter::room_to_leave() const {
-  base::FileSystem& files = parts_.system.files;
-  const std::string folder = parts_.directory.snapshots();
-  const absl::StatusOr<uint64_t> here = files.device(folder);
-  const absl::StatusOr<uint64_t> log = files.device(parts_.directory.log());
-  const bool told = here.ok() && log.ok();
-  if (told && *here != *log) return std::nullopt;
-  return RoomToLeave{files, folder, kRoomToLeave};
-}
-
-// A small copy is simply tried.
 absl::Status DatabaseWriter::check_room_for_copy(const backends::CheckpointSource& source) const {
-  const auto bytes = static_cast<uint64_t>(source.key_totals().bytes);
-  if (bytes <= kSyncEvery) return absl::OkStatus();
-  const uint64_t needed = bytes + kRoomToLeave + (room_to_leave() ? kRoomToLeave : 0);
-  return RoomToLeave{parts_.system.files, parts_.directory.snapshots(), needed}.check();
+  return parts_.disk.check_room_for_copy(static_cast<uint64_t>(source.key_totals().bytes));
 }
 
 // False if somebody has removed the file, moved it away or put another in its place.
@@ -153,29 +144,30 @@ void DatabaseWriter::on_saved(const std::shared_ptr<Database>& database, Index i
   if (file.take_disregarded_reader()) warn_of_torn_copies();
 }
 
-// Without room for all unsaved rows, deleting and compacting them must help.
-StepResult DatabaseWriter::write_transaction(DatabaseFile& file,
-                                             const backends::CheckpointSource& source,
-                                             std::shared_ptr<const crypt::Keys> keys,
-                                             PacedFile& out) {
-  const uint32_t log_crc = parts_.log.synced_crc();
-  const Revision saved = file.contents()->revision;
-  StepResult result = CheckpointTransaction(file, source, keys, out).step(UINT64_MAX, log_crc);
-  if (result.outcome != Outcome::kNoRoom || file.contents() == nullptr ||
-      source.compacted() <= saved) {
-    return result;
+// It leaves no room to the WAL, whose segments only a checkpoint can free.
+DatabaseWriter::Append::Append(State its_state, const base::Clock& clock)
+    : state(std::move(its_state)),
+      started(clock.now()),
+      paced(state.database->file->rows()->file(), kSyncEvery, std::nullopt, &clock) {}
+
+StepResult DatabaseWriter::append(wal::SnapshotRecord* record,
+                                  std::optional<uint64_t> piece_bytes) {
+  if (append_ == nullptr) {
+    StepResult begun = begin_append();
+    if (!begun.done()) return begun;
   }
-  const WithoutCompactedValues smaller(source);
-  result = CheckpointTransaction(file, smaller, keys, out).step(UINT64_MAX, log_crc);
-  if (result.done() && !file.contents()->loadable_through) file.set_loadable_through(saved);
-  return result;
+  const State& state = append_->state;
+  StepResult result =
+      append_->rows ? append_->rows->step(piece_bytes)
+                    : StepResult::of(state.database->file->confirm(*state.source, append_->paced));
+  if (result.outcome == Outcome::kPauses) return result;
+  const std::unique_ptr<Append> ended = std::move(append_);
+  return end_append(*ended, std::move(result), record);
 }
 
-// It leaves no room to the WAL, whose segments only a checkpoint can free.
-StepResult DatabaseWriter::append(wal::SnapshotRecord* record, std::function<bool()> urgent) {
-  const base::MonotonicTime started = parts_.system.clock.now();
-  const State state = with_database(parts_.listener.unpinned_checkpoint());
-  if (state.source == nullptr) return {Outcome::kPostponed};
+StepResult DatabaseWriter::begin_append() {
+  State state = take_state(Pin::kUnpinned);
+  if (state.outcome != Outcome::kDone) return {state.outcome};
   const backends::CheckpointSource& source = *state.source;
   const std::shared_ptr<const crypt::Keys> keys = parts_.encryption.keys();
   DatabaseFile* file = state.database->file.get();
@@ -183,38 +175,44 @@ StepResult DatabaseWriter::append(wal::SnapshotRecord* record, std::function<boo
   needs_rewrite_ = file == nullptr || is_overwritten(*state.database) ||
                    !file->can_append(source, *keys) || should_spare_link(*file, source);
   if (needs_rewrite_) return {Outcome::kNeedsRewrite};
-  const bool changed = source.index() != saved_index() || file->contents()->outdated;
-  PacedFile paced(file->rows()->file(), kSyncEvery, std::nullopt, &parts_.system.clock);
-  paced.start_slowly(std::move(urgent));
-  file->set_short_of_space(parts_.disk.state().short_of_space);
+  file->set_short_of_space(parts_.disk.level() >= DiskLevel::kShort);
   if (file->contents()->loadable_through && !is_compacting(source)) file->set_loadable_through({});
-  const StepResult result = changed ? write_transaction(*file, source, keys, paced)
-                                    : StepResult::of(file->confirm(source, paced));
+  append_ = std::make_unique<Append>(std::move(state), parts_.system.clock);
+  const bool changed = source.index() != saved_index() || file->contents()->outdated;
+  if (changed) append_->rows.emplace(*file, source, keys, append_->paced, parts_.log.synced_crc());
+  return {};
+}
+
+StepResult DatabaseWriter::end_append(const Append& append, StepResult result,
+                                      wal::SnapshotRecord* record) {
   cannot_grow_ = result.outcome == Outcome::kNoRoom;
-  if (!result.done()) return check_failure(paced, result);
+  if (!result.done()) return check_failure(append.paced, std::move(result));
+  const State& state = append.state;
+  DatabaseFile& file = *state.database->file;
   {
     const base::Lock lock(naming_);
     if (database_ != state.database) return {Outcome::kPostponed};
-    if (!has_name(*file)) {
+    if (!has_name(file)) {
       KEELSON_LOG(parts_.system.logger, kWarn,
                   "the database file was removed or replaced; writing it again",
                   {"path", parts_.directory.database()});
-      file->set_contents(std::nullopt);
+      file.set_contents(std::nullopt);
       return {Outcome::kNeedsRewrite};
     }
-    if (changed) grew_ = file->size() > saved_bytes_;
-    on_saved(state.database, source.index());
+    if (append.rows) grew_ = file.size() > saved_bytes_;
+    on_saved(state.database, state.source->index());
   }
-  if (changed) {
-    parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(paced.longest_sync()));
-    parts_.metrics.checkpoint_seconds.observe(base::seconds(parts_.system.clock.now() - started));
+  if (append.rows) {
+    const base::Duration took = parts_.system.clock.now() - append.started;
+    parts_.metrics.checkpoint_sync_seconds.observe(base::seconds(append.paced.longest_sync()));
+    parts_.metrics.checkpoint_seconds.observe(base::seconds(took));
   }
-  return record == nullptr ? result : StepResult::of(prepare_record(source, *record));
+  return record == nullptr ? result : StepResult::of(prepare_record(*state.source, *record));
 }
 
 StepResult DatabaseWriter::begin_rewrite() {
-  State pinned = with_database(parts_.listener.checkpoint());
-  if (pinned.source == nullptr) return {Outcome::kPostponed};
+  State pinned = take_state(Pin::kPinned);
+  if (pinned.outcome != Outcome::kDone) return {pinned.outcome};
   replaced_.close_now(/*even_if_open=*/false);  // the new file may need the space
   const absl::Status room = check_room_for_copy(*pinned.source);
   if (!room.ok()) return StepResult::of(room);
@@ -225,15 +223,16 @@ StepResult DatabaseWriter::begin_rewrite() {
   auto file = std::make_unique<DatabaseFile>(rewrite_->handle, parts_.directory.database(),
                                              parts_.options.min_evicted_value_bytes);
   rewrite_->copy = std::make_unique<DatabaseCopy>(std::move(file), std::move(pinned.source),
-                                                  parts_.encryption.keys(), room_to_leave(),
-                                                  parts_.system.clock);
+                                                  parts_.encryption.keys(),
+                                                  parts_.disk.room_to_leave(), parts_.system.clock);
   return {};
 }
 
 StepResult DatabaseWriter::continue_rewrite(wal::SnapshotRecord& record) {
   DatabaseCopy& copy = *rewrite_->copy;
   if (copy.between_rounds()) {
-    State next = with_database(parts_.listener.unpinned_checkpoint());
+    State next = take_state(Pin::kUnpinned);
+    if (next.outcome != Outcome::kDone) return {next.outcome};
     if (next.database != rewrite_->database) return {Outcome::kPostponed};
     copy.catch_up_with(std::move(next.source));
   }
@@ -269,11 +268,11 @@ StepResult DatabaseWriter::rewrite(wal::SnapshotRecord& record, bool optional) {
   StepResult result;
   if (!rewrite_) {
     result = begin_rewrite();
-  } else if (optional && parts_.disk.state().low) {
+  } else if (optional && parts_.disk.level() >= DiskLevel::kLow) {
     result = StepResult::of(base::io_error(ENOSPC, "a copy of " + parts_.directory.database()));
   }
   if (result.done()) result = continue_rewrite(record);
-  if (result.outcome == Outcome::kMore) return result;
+  if (result.outcome == Outcome::kMore || result.suspended()) return result;
   if (!result.done()) {
     abandon_rewrite();
     return result;
@@ -290,6 +289,7 @@ StepResult DatabaseWriter::rewrite(wal::SnapshotRecord& record, bool optional) {
 
 // Gives the space back, which the log may need.
 void DatabaseWriter::abandon_rewrite() {
+  awaited_.reset();
   if (!rewrite_) return;
   rewrite_.reset();
   (void)parts_.system.files.remove(parts_.directory.temp_database());
@@ -302,43 +302,33 @@ DatabaseFile* DatabaseWriter::current_file(std::shared_ptr<Database>& holder) {
   return file != nullptr && file->contents() != nullptr ? file : nullptr;
 }
 
-StepResult DatabaseWriter::reclaim() {
-  std::shared_ptr<Database> database;
-  DatabaseFile* file = current_file(database);
-  const State state = with_database(file ? parts_.listener.unpinned_checkpoint() : nullptr);
-  if (file != nullptr && state.database != database) return {Outcome::kPostponed};
-  if (file == nullptr || damaged() || (reclaimer_.busy() && is_overwritten(*database))) {
+StepResult DatabaseWriter::reclaim(bool defragments) {
+  const auto blocked = [this]() -> StepResult {
+    awaited_.reset();
     return {Outcome::kBlocked,
             absl::FailedPreconditionError("the database file cannot be changed in place")};
-  }
+  };
+  std::shared_ptr<Database> database;
+  DatabaseFile* file = current_file(database);
+  if (file == nullptr) return blocked();
+  const State state = take_state(Pin::kUnpinned);
+  if (state.outcome != Outcome::kDone) return {state.outcome};
+  if (state.database != database) return {Outcome::kPostponed};
+  if (damaged()) return blocked();
+  if (reclaimer_.busy() && is_overwritten(*database)) return blocked();
   PacedFile paced(file->rows()->file(), kSyncEvery);
   const uint64_t leaf_pages = file->contents()->pages.large.leaf_pages();
-  const DiskBudget::State disk = parts_.disk.state();
-  file->set_short_of_space(disk.short_of_space);
-  StepResult result = check_failure(paced, reclaimer_.step(*file, *state.source, paced, disk));
+  // Under Kubernetes' fsGroup a reader is always assumed, so no defragmentation could succeed.
+  const bool overrules_guess = defragments && file->is_only_assumed_shared();
+  file->set_short_of_space(overrules_guess || parts_.disk.level() >= DiskLevel::kShort);
+  StepResult result = check_failure(paced, reclaimer_.step(*file, *state.source, paced));
   if (absl::IsDataLoss(result.error)) request_verification();  // it may have been temporary
-  if (result.outcome == Outcome::kBlocked && is_wasteful(*file, *state.source))
-    result.outcome = Outcome::kNeedsRewrite;
   const base::Lock lock(naming_);
   if (database_ != state.database || file->contents() == nullptr) return result;
   const uint64_t left = std::min(leaf_pages, file->contents()->pages.large.leaf_pages());
   parts_.metrics.reclaimed_bytes.add((leaf_pages - left) * bbolt::kPageSize);
   on_saved(database, saved_index());
   return result;
-}
-
-// Whether a copy would free enough, and leaves the disk with space.
-bool DatabaseWriter::is_wasteful(const DatabaseFile& file,
-                                 const backends::CheckpointSource& source) const {
-  const uint64_t unused = reusable_bytes_ + parts_.options.file_slack_bytes;
-  const uint64_t size = saved_bytes_ - std::min<uint64_t>(saved_bytes_, unused);
-  const bbolt::FileState& pages = file.contents()->pages;
-  const uint64_t live = live_bytes(source, *file.contents()) +
-                        (pages.used_pages() - pages.large.leaf_pages()) * bbolt::kPageSize;
-  const uint64_t room = parts_.disk.state().room, needed = live + parts_.disk.margin();
-  if (size <= live + live / 2 || room < needed || is_compacting(source)) return false;
-  // Sooner if the new file fits now, but would not by then.
-  return size > 2 * live || room < needed + live;
 }
 
 void DatabaseWriter::scrub() {
@@ -379,7 +369,7 @@ void DatabaseWriter::set_failing(bool failing) {
 }
 
 void DatabaseWriter::free_replaced() {
-  if (replaced_.free_unused(parts_.system.clock.now(), parts_.disk.state().short_of_space))
+  if (replaced_.free_unused(parts_.system.clock.now(), parts_.disk.level() >= DiskLevel::kShort))
     warn_of_torn_copies();
 }
 

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "api/base/mutex.h"
 #include "backends/contract/log.h"
+#include "backends/native/database/checkpoint_append.h"
 #include "backends/native/database/checkpoint_file.h"
 #include "backends/native/database/database.h"
 #include "backends/native/database/database_copy.h"
@@ -32,7 +33,7 @@ struct DatabaseWriterParts {
   Directory& directory;
   LogEncryption& encryption;
   backends::LogListener& listener;
-  const DiskBudget& disk;
+  const DiskLedger& disk;
   const wal::Wal& log;
   SavedIndex& saved_in_log;
   // A sync of the database file has failed, so the process must end.
@@ -40,6 +41,9 @@ struct DatabaseWriterParts {
 };
 
 // One thread at a time, unless noted. planner.h chooses among its steps.
+//
+// append(), rewrite() and reclaim() need a state of the store that the WAL has saved too. They keep
+// the one that they first got and return kWaitsForWal, since a newer one might always be ahead.
 class DatabaseWriter {
  public:
   // `saved_index` and `saved_bytes` describe the existing file.
@@ -47,14 +51,14 @@ class DatabaseWriter {
                  uint64_t saved_bytes);
 
   // Saves a checkpoint in the file. With `record`, it also prepares for the WAL's record of the
-  // checkpoint, and fills that in. `urgent` is as for PacedFile::start_slowly().
-  StepResult append(wal::SnapshotRecord* record, std::function<bool()> urgent);
+  // checkpoint, and fills that in. `piece_bytes` is as for CheckpointAppend::step().
+  StepResult append(wal::SnapshotRecord* record, std::optional<uint64_t> piece_bytes);
   // Writes the next part of a new file. The last step installs it and fills in `record`. Any result
   // but kMore ends the rewrite. An `optional` one gives up rather than cause NOSPACE.
   StepResult rewrite(wal::SnapshotRecord& record, bool optional);
   void abandon_rewrite();
-  // Runs Reclaimer::step(). kNeedsRewrite: it is blocked, and a new file is worthwhile.
-  StepResult reclaim();
+  // Runs Reclaimer::step(). `defragments`: a client waits for it, and no copy fits on the disk.
+  StepResult reclaim(bool defragments);
   // Makes the next calls of reclaim() do what a rewrite would.
   void begin_defragmentation() { reclaimer_.defragment(); }
   // Continues to verify the file.
@@ -65,7 +69,7 @@ class DatabaseWriter {
   void request_verification() { verification_requested_ = true; }
   bool verifying() const { return verification_requested_ || verifying_; }  // thread-safe
   // As of the last change.
-  DiskBudget::File usage() const {
+  DiskLedger::File usage() const {
     return {saved_index(), reusable_bytes_, rows_, cannot_grow_, grew_};
   }
   // Tells the store whether saving fails, so that it does not wait in vain.
@@ -89,28 +93,36 @@ class DatabaseWriter {
   uint64_t saved_bytes() const { return saved_bytes_; }      // thread-safe
 
  private:
-  // A state and the database that it belongs to. Both are null if there is none to be had.
+  // A state and the database that it belongs to. Both are null unless `outcome` is kDone.
   struct State {
-    std::unique_ptr<backends::CheckpointSource> source;
-    std::shared_ptr<Database> database;
+    Outcome outcome = Outcome::kDone;  // otherwise kPostponed or kWaitsForWal
+    std::unique_ptr<backends::CheckpointSource> source = nullptr;
+    std::shared_ptr<Database> database = nullptr;
+  };
+  enum class Pin : uint8_t { kUnpinned, kPinned };  // see backends::LogListener::checkpoint()
+  // From the first call of append() for a checkpoint to the last.
+  struct Append {
+    Append(State its_state, const base::Clock& clock);
+    const State state;
+    const base::MonotonicTime started;
+    PacedFile paced;
+    std::optional<CheckpointAppend> rows;  // none if the file has this state already
   };
 
-  State with_database(std::unique_ptr<backends::CheckpointSource> source);
+  State take_state(Pin pin);
   DatabaseFile* current_file(std::shared_ptr<Database>& holder);
   void note_size(const DatabaseFile& file);
   StepResult check_failure(const PacedFile& paced, StepResult result);
   bool is_current(const Database& database);
-  std::optional<RoomToLeave> room_to_leave() const;
   absl::Status check_room_for_copy(const backends::CheckpointSource& source) const;
   bool has_name(const DatabaseFile& file) const;
   bool is_overwritten(Database& database);
   bool should_spare_link(const DatabaseFile& file, const backends::CheckpointSource& source);
-  bool is_wasteful(const DatabaseFile& file, const backends::CheckpointSource& source) const;
   void warn_of_torn_copies();
   absl::Status prepare_record(const backends::CheckpointSource& source,
                               wal::SnapshotRecord& record) const;
-  StepResult write_transaction(DatabaseFile& file, const backends::CheckpointSource& source,
-                               std::shared_ptr<const crypt::Keys> keys, PacedFile& out);
+  StepResult begin_append();
+  StepResult end_append(const Append& append, StepResult result, wal::SnapshotRecord* record);
   StepResult begin_rewrite();
   StepResult continue_rewrite(wal::SnapshotRecord& record);
   StepResult install_copy(const wal::SnapshotRecord& record);
@@ -127,6 +139,8 @@ class DatabaseWriter {
     std::unique_ptr<DatabaseCopy> copy;
   };
   std::optional<Rewrite> rewrite_;
+  std::unique_ptr<Append> append_;
+  std::unique_ptr<backends::CheckpointSource> awaited_;  // by a step that waits for the WAL
   ReplacedFiles replaced_;
   base::MonotonicTime next_torn_warning_;
   bool sync_failed_ = false;
@@ -134,7 +148,7 @@ class DatabaseWriter {
   std::weak_ptr<Database> last_saved_;                               // so it is not being loaded
   Scrubber scrubber_;
   std::atomic<bool> verification_requested_{false}, verifying_{false};
-  Reclaimer reclaimer_{parts_.options, parts_.system.clock};
+  Reclaimer reclaimer_{parts_.options, parts_.system.clock, parts_.disk};
   std::optional<uint64_t> damaged_generation_;
 
   base::Mutex naming_;  // of the database file

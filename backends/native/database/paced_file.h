@@ -8,14 +8,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "api/base/clock.h"
 #include "api/base/file.h"
-#include "api/base/waiter.h"
+#include "api/base/status.h"
 
 namespace keelson::native {
 
@@ -45,12 +44,10 @@ class PacedFile final : public base::File {
             const base::Clock* clock = nullptr)
       : file_(file), sync_every_(sync_every), room_(std::move(room)), clock_(clock) {}
 
-  // Until `urgent` is true, syncs small pieces with pauses, so that a sync of the WAL waits for
-  // little. They grow to the usual size within two seconds. REQUIRES: a clock.
-  void start_slowly(std::function<bool()> urgent) {
-    urgent_ = std::move(urgent);
-    started_ = clock_->now();
-  }
+  // Syncs after every `bytes`, even within one write. None: after `sync_every`, between writes.
+  void set_piece_bytes(std::optional<uint64_t> bytes) { piece_bytes_ = bytes; }
+  // Syncs unless nothing was written since the last sync.
+  absl::Status sync_written() { return dirty_ == 0 ? absl::OkStatus() : sync_data(); }
 
   // The duration of the slowest sync so far; zero without a clock.
   base::Duration longest_sync() const { return longest_sync_; }
@@ -61,15 +58,11 @@ class PacedFile final : public base::File {
   }
   absl::Status write_at(uint64_t offset, std::string_view bytes) override {
     for (uint64_t at = 0; at < bytes.size();) {
-      const uint64_t piece = piece_bytes();
-      const std::string_view part = bytes.substr(at, piece < sync_every_ ? piece : bytes.npos);
-      absl::Status error = file_.write_at(offset + at, part);
+      const std::string_view part = bytes.substr(at, piece_bytes_.value_or(bytes.size()));
+      KEELSON_RETURN_IF_ERROR(file_.write_at(offset + at, part));
       at += part.size();
-      if (error.ok() && (dirty_ += part.size()) >= piece) {
-        error = sync_data();
-        if (piece < sync_every_) base::Waiter().sleep(std::chrono::milliseconds(15));
-      }
-      if (!error.ok()) return error;
+      dirty_ += part.size();
+      if (dirty_ >= piece_bytes_.value_or(sync_every_)) KEELSON_RETURN_IF_ERROR(sync_data());
     }
     if ((unchecked_ += bytes.size()) < sync_every_) return absl::OkStatus();
     unchecked_ = 0;
@@ -88,11 +81,6 @@ class PacedFile final : public base::File {
   absl::Status lock(base::LockKind kind) override { return file_.lock(kind); }
 
  private:
-  uint64_t piece_bytes() const {
-    if (!urgent_ || urgent_()) return sync_every_;
-    const int64_t doublings = (clock_->now() - started_) / std::chrono::milliseconds(300);
-    return std::min(uint64_t{128 << 10} << std::min<int64_t>(doublings, 16), sync_every_);
-  }
   absl::Status sync(absl::Status (base::File::*method)()) {
     dirty_ = 0;
     const base::MonotonicTime started = clock_ == nullptr ? base::MonotonicTime() : clock_->now();
@@ -106,8 +94,7 @@ class PacedFile final : public base::File {
   const uint64_t sync_every_;
   const std::optional<RoomToLeave> room_;
   const base::Clock* const clock_;
-  std::function<bool()> urgent_;
-  base::MonotonicTime started_;
+  std::optional<uint64_t> piece_bytes_;
   uint64_t dirty_ = 0, unchecked_ = 0;
   base::Duration longest_sync_{};
   bool sync_failed_ = false;

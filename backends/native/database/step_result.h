@@ -18,6 +18,10 @@ enum class Outcome : uint8_t {
   kBlocked,          // the file may not be changed now, as while another process reads it
   kNoRoom,
   kFailed,
+  // With these two the step is not over. The same call continues it, and nothing else may change
+  // the file meanwhile.
+  kWaitsForWal,  // until SavedIndex reports that the WAL has caught up with the store
+  kPauses,       // for the WAL's syncs; see checkpoint_pace.h
 };
 
 struct [[nodiscard]] StepResult {
@@ -30,6 +34,7 @@ struct [[nodiscard]] StepResult {
     return {base::errno_of(error) == ENOSPC ? Outcome::kNoRoom : Outcome::kFailed, error};
   }
   bool done() const { return outcome == Outcome::kDone; }
+  bool suspended() const { return outcome == Outcome::kWaitsForWal || outcome == Outcome::kPauses; }
   bool failed() const { return outcome == Outcome::kNoRoom || outcome == Outcome::kFailed; }
 };
 

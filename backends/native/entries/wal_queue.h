@@ -1,47 +1,53 @@
-// Runs WalStorage on the thread `wal`, so that Raft does not wait for the disk
+// Does the I/O of the rounds that wal_rounds.h describes, so that Raft does not wait for the disk
 // (docs/decisions/0023-slow-disks.md).
 //
-// All that queues up during one round is written and synced together in the next. The queue admits
-// only entries whose disk space is reserved, and no more than Raft keeps in memory anyway.
+// The rounds run in one of two places:
+//
+//   on the worker `wal`   Each call returns at once. A round takes two steps: the write, and then
+//                         the sync with the rest.
+//   inline                As at first. Each call does its round before it returns, and the caller
+//                         may use the storage directly between calls.
+//
+// The queue admits only entries whose disk space is allocated, and no more than Raft keeps in
+// memory anyway.
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <vector>
 
 #include "api/base/mutex.h"
-#include "backends/native/database/disk_budget.h"
+#include "api/base/worker.h"
+#include "backends/native/entries/wal_rounds.h"
 #include "backends/native/entries/wal_storage.h"
+#include "backends/native/space/disk_ledger.h"
 #include "raft/node/inbox.h"
 #include "raft/node/network.h"
 #include "raft/node/storage.h"
 
 namespace keelson::native {
 
-// All outlive the queue's thread.
+// All outlive the queue's worker.
 struct WalQueueParts {
   const NativeOptions& options;
   const NativeParts& system;
   WalStorage& storage;
-  DiskBudget& disk;
+  DiskLedger& disk;
   node::Network* network;            // null if there are no other members
   node::Inbox& inbox;                // to wake the log thread
-  std::function<void()> on_written;  // at the end of each round, like a job
+  std::function<void()> on_written;  // in each round, as its last job
 };
 
-// Log thread only, except where noted. Space is in bytes, by WalStorage::space_for().
+// Log thread only, except where noted.
 class WalQueue final : public node::Storage {
  public:
-  explicit WalQueue(WalQueueParts parts) : parts_(std::move(parts)) {}
+  explicit WalQueue(WalQueueParts parts);
   ~WalQueue() override { stop(); }
 
-  // While blocking, as at first, each call does its work before it returns, and the caller may use
-  // the storage directly. Setting it waits for the queued work.
-  void set_blocking(bool blocking);
-  // Finishes the queued work, joins the thread, and blocks from then on.
+  // Changing to inline first finishes the queued work, and so waits for the disk.
+  void set_inline(bool wanted);
+  // Changes to inline for good, and ends the worker.
   void stop();
 
   node::Space reserve(size_t entries, uint64_t bytes) override;
@@ -49,64 +55,49 @@ class WalQueue final : public node::Storage {
   void save(node::Save save) override;
   std::optional<core::SaveMark> take_saved() override;
   void wake_when_saved() override;
-  bool failed() const override { return parts_.storage.failed(); }
+  absl::Status failure() const override;
 
-  // Writes a deferred hard state: at once if `now`, else at most once per heartbeat interval.
-  // etcd's --force-new-cluster relies on the commit index in the WAL.
-  void flush_hard_state(bool now);
-  // Sets blocking, and calls WalStorage::restart_after(). `state` replaces a deferred one.
+  // Writes a deferred hard state, without a sync. etcd's --force-new-cluster relies on the commit
+  // index in the WAL.
+  void flush_hard_state();
+  // Likewise, but at most once per heartbeat interval.
+  void flush_hard_state_if_due();
+  // Changes to inline, and calls WalStorage::restart_after(). `state` replaces a deferred one.
   absl::Status restart_after(const wal::SnapshotRecord& record, const core::HardState& state);
   // Runs `job` after the saves so far. It may use the storage, but not this queue.
   void run(node::Task job);
   // When the current round began, if there is one. Thread-safe.
   std::optional<base::MonotonicTime> busy_since() const;
-  // Does the writes of a round, or its sync and the rest. False if there is no work.
-  // REQUIRES: NativeOptions::stepped.
-  bool step();
 
  private:
-  struct Round {
-    std::vector<core::Entry> entries;
-    int64_t space = 0;
-    bool sync = false, write_state = false;
-    std::optional<core::SaveMark> mark;
-    std::vector<core::Message> messages;
-    std::vector<node::Task> jobs;
-  };
+  enum class Place : uint8_t { kInline, kWorker, kInlineForGood };
 
-  void submit();
-  void serve();
-  bool begin_round();
-  void finish_round();
-  void report_round();
-  bool update_limit();
-  bool claim(int64_t space) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  int64_t wanted_limit() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool runs_inline() const { return place_ != Place::kWorker; }
+  base::MonotonicTime now() const { return parts_.system.clock.now(); }
+  void start_due_round();
+  void finish_rounds();
+  base::Duration step_on_worker();
+
+  bool step() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+  bool write() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+  void sync() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+  void finish() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+  void allocate_ahead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+  WalRounds::Room room() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+
   void send(std::vector<core::Message> messages) const;
   void wake_node() const;
 
   const WalQueueParts parts_;
-  std::atomic<bool> blocking_{true};
+  std::atomic<Place> place_{Place::kInline};  // changed by the log thread
   base::MonotonicTime state_flushed_at_;
-  std::optional<Round> current_;  // belongs to the thread that has begun it
 
+  // Held during a step of a round, so it stands for the right to use the storage.
+  base::Mutex io_mutex_;
+  // Never held during I/O. It is taken after io_mutex_.
   mutable base::Mutex mutex_;
-  std::condition_variable work_due_, idle_;
-  Round next_ ABSL_GUARDED_BY(mutex_);
-  core::HardState state_ ABSL_GUARDED_BY(mutex_);
-  bool state_deferred_ ABSL_GUARDED_BY(mutex_) = false;
-  bool due_ ABSL_GUARDED_BY(mutex_) = false;      // next_ has been submitted
-  bool syncing_ ABSL_GUARDED_BY(mutex_) = false;  // current_ has a sync or a mark to report
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  std::optional<base::MonotonicTime> busy_since_ ABSL_GUARDED_BY(mutex_);
-  std::optional<core::SaveMark> saved_ ABSL_GUARDED_BY(mutex_);
-  bool wake_when_saved_ ABSL_GUARDED_BY(mutex_) = false;
-  int64_t queued_ ABSL_GUARDED_BY(mutex_) = 0;   // in both rounds
-  int64_t claimed_ ABSL_GUARDED_BY(mutex_) = 0;  // for the next save
-  int64_t limit_ ABSL_GUARDED_BY(mutex_) = -1;   // of their sum; it is reserved on the disk
-  std::optional<int64_t> wanted_ ABSL_GUARDED_BY(mutex_);   // a claim that did not fit
-  std::optional<int64_t> refused_ ABSL_GUARDED_BY(mutex_);  // one that the disk had no room for
-  std::unique_ptr<base::Thread> thread_;
+  WalRounds rounds_ ABSL_GUARDED_BY(mutex_);
+  base::Worker worker_;
 };
 
 }  // namespace keelson::native

@@ -71,6 +71,8 @@ absl::Status WalStorage::write(std::span<core::Entry> entries, const core::HardS
   KEELSON_CHECK(entries.empty() || entries.back().term <= state.term,
                 "no entry is of a future term");
   const core::InjectedBug bug = parts_.options.injected_bug;
+  // A trial election syncs in order to test the disk, which a clean file might not reach.
+  if (entries.empty() && state == state_) return require(files_->repeat_state());
   if (KEELSON_INJECTED(bug == core::InjectedBug::kStateBeforeEntries)) {
     state_ = state;
     KEELSON_RETURN_IF_ERROR(append({}));

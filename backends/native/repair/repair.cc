@@ -26,11 +26,6 @@ constexpr size_t kMaxRepairs = 3;
 constexpr base::Duration kRepairWindow = std::chrono::hours(1);
 }  // namespace
 
-void Repair::report_damage(bool alone) {
-  Damage intact = Damage::kNone;
-  damage_.compare_exchange_strong(intact, alone ? Damage::kUnrepairable : Damage::kRepairing);
-}
-
 void Repair::withhold(std::span<const node::Committed> entries) {
   std::vector<backends::ProposalId> own;
   for (const node::Committed& each : entries) {
@@ -92,7 +87,7 @@ void Repair::begin_attempt() {
   if (parts_.network != nullptr && !peers.empty())
     return parts_.fetch.search(*parts_.network, std::move(peers));
   if (paused()) return retry(absl::UnavailableError("this member is the only voter"));
-  damage_ = Damage::kUnrepairable;
+  parts_.damage.set(Damage::kUnrepairable);
   retry_after(kLateSearchInterval);
 }
 
@@ -105,7 +100,7 @@ void Repair::on_no_peer() {
   parts_.database.request_verification();
   searches_ = parts_.node.raft().leader() == MemberId() ? 0 : searches_ + 1;
   if (searches_ == kSearchesBeforeAlarm) {
-    damage_ = Damage::kUnrepairable;
+    parts_.damage.set(Damage::kUnrepairable);
     KEELSON_LOG(parts_.system.logger, kError, "cannot repair the database file",
                 {"error", base::error_text(parts_.fetch.error())});
   }
@@ -115,7 +110,7 @@ void Repair::on_no_peer() {
 // The new state must be newer than the store's, so an idle cluster gets an empty entry.
 void Repair::request_state() {
   searches_ = 0;
-  damage_ = Damage::kRepairing;
+  parts_.damage.set(Damage::kRepairing);
   if (!paused()) pause();
   if (withheld_->committed() > withheld_->delivered()) {
     commit_deadline_.reset();
@@ -213,7 +208,7 @@ void Repair::resume() {
 }
 
 void Repair::finish() {
-  damage_ = Damage::kNone;
+  parts_.damage.set(Damage::kNone);
   damaged_generation_.reset();
   searches_ = failures_ = 0;
   discarded_ = false;

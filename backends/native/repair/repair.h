@@ -9,7 +9,6 @@
 //   4. It delivers the later entries from the WAL, and resumes.
 #pragma once
 
-#include <atomic>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -17,6 +16,7 @@
 #include <utility>
 
 #include "backends/native/database/database_writer.h"
+#include "backends/native/repair/damage_state.h"
 #include "backends/native/repair/state_fetch.h"
 #include "backends/native/repair/withheld_entries.h"
 #include "raft/node/node.h"
@@ -30,6 +30,7 @@ struct RepairParts {
   const Directory& directory;
   const LogEncryption& encryption;
   DatabaseWriter& database;
+  DamageState& damage;
   StateFetch& fetch;
   node::Node& node;
   node::Network* network;  // null: there are no other members
@@ -40,16 +41,13 @@ struct RepairParts {
   std::function<void()> on_pause_changed;
 };
 
-// Log thread only, within a task of the node, unless noted.
+// Log thread only, within a task of the node.
 class Repair {
  public:
   explicit Repair(RepairParts parts) : parts_(std::move(parts)) {}
 
-  // Thread-safe. `alone`: there is no peer to wait for.
-  void report_damage(bool alone);
-  backends::Damage damage() const { return damage_.load(std::memory_order_relaxed); }  // likewise
-  bool paused() const { return paused_.load(std::memory_order_relaxed); }              // likewise
-  // Whether step() has anything to do. Thread-safe.
+  bool paused() const { return paused_; }
+  // Whether step() has anything to do.
   bool active() const { return damage() != backends::Damage::kNone || paused(); }
 
   // An error is fatal.
@@ -60,6 +58,7 @@ class Repair {
   void on_snapshot_installed();
 
  private:
+  backends::Damage damage() const { return parts_.damage.get(); }
   void begin_attempt();
   void on_no_peer();
   void request_state();
@@ -74,8 +73,7 @@ class Repair {
   base::MonotonicTime now() const { return parts_.system.clock.now(); }
 
   const RepairParts parts_;
-  std::atomic<backends::Damage> damage_{backends::Damage::kNone};
-  std::atomic<bool> paused_{false};
+  bool paused_ = false;
   std::optional<uint64_t> damaged_generation_;  // see DatabaseWriter::generation()
   std::optional<WithheldEntries> withheld_;     // while paused
   bool catching_up_ = false;                    // the pause ends once all are delivered

@@ -7,7 +7,6 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
-#include "api/base/waiter.h"
 #include "backends/native/repair/known_peers.h"
 
 namespace keelson::native {
@@ -34,8 +33,7 @@ absl::Status StartupRepair::prepare(const std::optional<backends::Roster>& roste
   const bool alone = roster && roster->members.contains(metadata_.member) &&
                      repair_sources(*roster, metadata_.member).empty() &&
                      !parts_.files.exists(directory_.peers_file());
-  if (peers_.empty() || alone || options_.force_new_cluster || !parts_.connect ||
-      (options_.stepped && !parts_.pass_time)) {
+  if (peers_.empty() || alone || options_.force_new_cluster || !parts_.connect) {
     return absl::NotFoundError("no peer is known");
   }
   return whole ? absl::OkStatus() : absl::DataLossError("the write-ahead log is damaged too");
@@ -49,7 +47,9 @@ Index StartupRepair::before_first_entry() const {
 }
 
 bool StartupRepair::pass_time(base::Duration time) const {
-  return parts_.pass_time ? parts_.pass_time(time) : base::Waiter().sleep(time);
+  if (parts_.pass_time) return parts_.pass_time(time);
+  parts_.threads.sleep(time);
+  return true;
 }
 
 Phase StartupRepair::wait_while_busy(StateFetch& fetch) const {

@@ -16,8 +16,6 @@ constexpr base::Duration kMinStallTimeout = std::chrono::minutes(2);
 constexpr uint64_t kMinLoadBytesPerSecond = uint64_t{4} << 20;
 // A follower that has only just reached the entries in memory easily falls behind them again.
 constexpr base::Duration kCaughtUpAfter = std::chrono::seconds(10);
-// The disk is short when it has no room for this many more segments.
-constexpr uint64_t kMinFreeSegments = 4;
 // A snapshot that this member could not produce would most likely fail again, near its end.
 constexpr base::Duration kUnreadableRetryDelay = std::chrono::seconds(30);
 
@@ -40,8 +38,8 @@ class CountingSink final : public node::BodySink {
 
 CatchUp::CatchUp(CatchUpParts parts)
     : parts_(std::move(parts)),
-      reader_(parts_.options.stepped ? nullptr : &parts_.system.threads, parts_.encryption,
-              [this] { parts_.inbox.run([] {}); }) {}
+      reader_(parts_.system.threads, parts_.system.clock, parts_.encryption,
+              [this] { parts_.inbox.wake(); }) {}
 
 void CatchUp::begin(node::OutgoingSnapshot& snapshot) {
   const core::Raft& raft = parts_.node.raft();
@@ -224,9 +222,7 @@ void CatchUp::measure(Follower& follower) const {
   parts_.queue.run([this, cost = follower.cost, first = follower.buffer.before().index.next()] {
     release();
     cost->bytes = parts_.storage.retained_bytes(first);
-    cost->disk_is_short =
-        cost->bytes > 0 && parts_.system.files.free_bytes(parts_.wal_dir).value_or(UINT64_MAX) <
-                               kMinFreeSegments * parts_.options.segment_bytes;
+    cost->disk_is_short = cost->bytes > 0 && !parts_.disk.has_room_for_retention();
     cost->measuring = false;
   });
 }

@@ -27,6 +27,7 @@ struct CatchUpParts {
   const NativeOptions& options;
   const NativeParts& system;
   const LogEncryption& encryption;
+  const DiskLedger& disk;
   WalStorage& storage;
   WalQueue& queue;
   node::Node& node;
@@ -54,8 +55,6 @@ class CatchUp {
   // Node::process().
   void update_retention();
 
-  // Does the work of the reading thread. REQUIRES: NativeOptions::stepped.
-  void step() { reader_.step(); }
   // Joins the reading thread. REQUIRES: the log thread has ended.
   void stop() { reader_.stop(); }
 

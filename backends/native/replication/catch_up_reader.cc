@@ -3,40 +3,9 @@
 namespace keelson::native {
 
 void CatchUpReader::start(std::shared_ptr<WalRead> read) {
-  {
-    base::Lock lock(mutex_);
-    if (stopped_) return;
-    queue_.push_back(std::move(read));
-  }
-  wake_.notify_one();
-  if (threads_ != nullptr && thread_ == nullptr)
-    thread_ = threads_->start("catch-up", [this] { run(); });
-}
-
-void CatchUpReader::stop() {
-  {
-    base::Lock lock(mutex_);
-    stopped_ = true;
-  }
-  wake_.notify_one();
-  thread_.reset();
-}
-
-void CatchUpReader::run() {
-  while (const std::shared_ptr<WalRead> read = next(/*wait=*/true)) execute(*read);
-}
-
-void CatchUpReader::step() {
-  while (const std::shared_ptr<WalRead> read = next(/*wait=*/false)) execute(*read);
-}
-
-std::shared_ptr<WalRead> CatchUpReader::next(bool wait) {
-  base::Lock lock(mutex_);
-  while (wait && !stopped_ && queue_.empty()) lock.wait(wake_);
-  if (stopped_ || queue_.empty()) return nullptr;
-  std::shared_ptr<WalRead> read = std::move(queue_.front());
-  queue_.pop_front();
-  return read;
+  executor_.post([this, read = std::move(read)](base::JobStatus status) {
+    if (status == base::JobStatus::kRun) execute(*read);
+  });
 }
 
 void CatchUpReader::execute(WalRead& read) const {

@@ -3,16 +3,13 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "api/base/mutex.h"
-#include "api/base/threads.h"
+#include "api/base/executor.h"
 #include "backends/native/entries/log_encryption.h"
 #include "raft/wal/entry_reader.h"
 
@@ -34,33 +31,24 @@ struct WalRead {
 // Call it from one thread at a time.
 class CatchUpReader {
  public:
-  // `on_done` runs on the reader's thread after each read. With null `threads`, step() does the
-  // reads. The arguments must outlive the reader.
-  CatchUpReader(base::Threads* threads, const LogEncryption& encryption,
+  // `on_done` runs on the reader's thread after each read. The arguments must outlive the reader.
+  CatchUpReader(base::Threads& threads, const base::Clock& clock, const LogEncryption& encryption,
                 std::function<void()> on_done)
-      : threads_(threads), encryption_(encryption), on_done_(std::move(on_done)) {}
-  ~CatchUpReader() { stop(); }
+      : encryption_(encryption),
+        on_done_(std::move(on_done)),
+        executor_(threads, clock, {.name = "catch-up"}) {}
 
   // Queues a read. The first one starts the thread.
   void start(std::shared_ptr<WalRead> read);
-  // Does the queued reads on the calling thread.
-  void step();
   // Waits for the read in progress. Queued reads never finish.
-  void stop();
+  void stop() { executor_.stop(); }
 
  private:
-  void run();
-  std::shared_ptr<WalRead> next(bool wait);
   void execute(WalRead& read) const;
 
-  base::Threads* const threads_;
   const LogEncryption& encryption_;
   const std::function<void()> on_done_;
-  base::Mutex mutex_;
-  std::condition_variable wake_;
-  std::deque<std::shared_ptr<WalRead>> queue_ ABSL_GUARDED_BY(mutex_);
-  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::unique_ptr<base::Thread> thread_;
+  base::Executor executor_;
 };
 
 }  // namespace keelson::native

@@ -1,114 +1,176 @@
 #include "backends/native/replication/handover.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "api/base/request_timeout.h"
-#include "raft/core/codec.h"
 
 namespace keelson::native {
 
-Handover::Handover(const HandoverParts& parts)
-    : parts_(parts),
-      rule_(parts.node.raft().config().election_ticks,
-            static_cast<uint64_t>(base::request_timeout(parts.options.election_timeout) /
-                                  parts.options.heartbeat)) {}
+namespace {
+
+HandoverRule make_handover_rule(const HandoverParts& parts) {
+  const uint64_t election_ticks = parts.node.raft().config().election_ticks;
+  const auto request_ticks = static_cast<uint64_t>(
+      base::request_timeout(parts.options.election_timeout) / parts.options.heartbeat);
+  return {election_ticks, std::max(request_ticks, 2 * election_ticks)};
+}
+
+node::LeaderMode leader_mode_for(HandoverAction action) {
+  if (action == HandoverAction::kTransfer) return node::LeaderMode::kDraining;
+  if (action == HandoverAction::kBeSilent) return node::LeaderMode::kSilent;
+  return node::LeaderMode::kServing;
+}
+
+TrialResult trial_result_of(const absl::Status& outcome) {
+  if (outcome.ok()) return TrialResult::kWon;
+  return absl::IsUnimplemented(outcome) ? TrialResult::kUnsupported : TrialResult::kLost;
+}
+
+}  // namespace
+
+Handover::Handover(const HandoverParts& parts) : parts_(parts), rule_(make_handover_rule(parts)) {}
+
+bool Handover::due() const {
+  if (parts_.node.next_wakeup() != next_tick_) return true;
+  return next_tick_ && parts_.system.clock.now() >= *next_tick_;
+}
 
 void Handover::step() {
   next_tick_ = parts_.node.next_wakeup();
-  const core::Raft& raft = parts_.node.raft();
-  connected_voters_ =
-      static_cast<size_t>(std::ranges::count_if(raft.members().voters(), [&](MemberId id) {
-        const core::Progress* peer = raft.progress(id);
-        return id == raft.config().self || parts_.network.active_since(id) ||
-               (peer != nullptr && peer->recently_active());
-      }));
-  LeaderFacts facts;
-  if (raft.role() == core::Role::kLeader) {
-    facts = {raft.saved_index(),
-             raft.commit(),
-             raft.log().last().index,
-             parts_.queue.busy_since(),
-             parts_.node.clients_wait_for_disk(),
-             find_better_connected(),
-             !successors(voters(), raft.commit().next()).empty()};
+  connected_voters_ = count_connected_voters();
+  if (!parts_.node.leads()) {
+    better_connected_ = MemberId();
+    for (auto& [voter, request] : trials_) request.result = TrialResult::kNone;
+    return rule_.tick_as_follower();
   }
-  const HandoverRule::Cause cause = rule_.tick(facts);
-  if (cause == HandoverRule::Cause::kNone) return;
-  if (cause == HandoverRule::Cause::kUnproven) return parts_.node.propose({});
-  const bool stalled = cause == HandoverRule::Cause::kDiskStalled;
-  const MemberId to = stalled ? next_successor() : facts.better_connected;
-  if (to == MemberId()) return;
-  (stalled ? parts_.metrics.stall_handovers : parts_.metrics.link_handovers).add();
-  KEELSON_LOG(
-      parts_.system.logger, kWarn, "handing over the leadership", {"to", base::hex_id(to.value())},
-      {"reason", stalled ? "this member's disk has stalled" : "that member reaches more voters"});
-  parts_.node.transfer_leadership(to, [](node::TransferResult) {});
+  survey_links();
+  carry_out(rule_.tick(take_facts()));
 }
 
-// The others have applied a committed removal that still waits for this member's disk.
-std::vector<VoterFacts> Handover::voters() const {
+LeaderFacts Handover::take_facts() {
   const core::Raft& raft = parts_.node.raft();
-  MemberId removed;
-  if (raft.applied_index() < raft.commit()) {
-    const core::Entry& next = raft.log().at(raft.applied_index().next());
-    core::ConfChange change;
-    if (next.type == core::EntryType::kConfChange && core::decode(next.data, change) &&
-        change.type == core::ConfChangeType::kRemoveNode)
-      removed = change.node;
-  }
-  std::vector<VoterFacts> out;
+  LeaderFacts facts{.term = raft.term(),
+                    .commit = raft.commit(),
+                    .last = raft.log().last().index,
+                    .saving_since = parts_.queue.busy_since(),
+                    .clients_wait = parts_.node.clients_wait_for_disk(),
+                    .better_connected = better_connected_,
+                    .quorum = raft.members().quorum()};
   for (const MemberId id : raft.members().voters()) {
-    if (id == removed) continue;
-    VoterFacts& voter = out.emplace_back(VoterFacts{id});
+    if (id == raft.config().self) continue;
     const core::Progress* peer = raft.progress(id);
-    if (peer == nullptr) continue;
-    if (parts_.network.active_since(id)) voter.match = peer->match();
-    voter.hidden = !peer->recently_active() && !none_reaches_more_;
+    KEELSON_CHECK(peer != nullptr, "a leader tracks every other voter");
+    facts.voters.push_back({id, peer->match(), peer->recently_active(),
+                            std::exchange(trials_[id].result, TrialResult::kNone)});
   }
-  return out;
+  return facts;
 }
 
-// They take turns, since one may be unable to campaign. 0 if there is none.
-MemberId Handover::next_successor() {
-  const Index commit = parts_.node.raft().commit();
-  std::vector<MemberId> all = successors(voters(), commit.next());
-  if (all.empty()) all = successors(voters(), commit);
-  return all.empty() ? MemberId() : all[attempts_++ % all.size()];
+void Handover::carry_out(const HandoverDecision& decision) {
+  if (decision.begins != HandoverCause::kNone) report(decision);
+  parts_.node.set_leader_mode(leader_mode_for(decision.action));
+  if (decision.test_disks) parts_.node.propose({});
+  if (decision.action == HandoverAction::kAskForTrials) ask_for_trials();
+  // On every tick, because Raft ends a transfer after one election timeout.
+  if (decision.action == HandoverAction::kTransfer)
+    parts_.node.transfer_leadership(decision.successor, [](node::TransferResult) {});
 }
 
-MemberId Handover::find_better_connected() {
-  const size_t own = connected_voters_;
+void Handover::report(const HandoverDecision& decision) const {
+  const bool stalled = decision.begins == HandoverCause::kDiskStalled;
+  (stalled ? parts_.metrics.stall_handovers : parts_.metrics.link_handovers).add();
+  const bool has_successor = decision.successor != MemberId();
+  KEELSON_LOG(
+      parts_.system.logger, kWarn, "handing over the leadership",
+      {"to", has_successor ? base::hex_id(decision.successor.value()) : "whom the others elect"},
+      {"reason", stalled ? "this member's disk has stalled" : "that member reaches more voters"});
+}
+
+// --- Trial elections ---
+
+void Handover::ask_for_trials() {
   const core::Raft& raft = parts_.node.raft();
-  if (own == raft.members().voters().size()) {
-    better_connected_ = 0;
-    none_reaches_more_ = false;
-    return {};
+  // A little longer than the voter tries.
+  const base::Duration timeout =
+      base::request_timeout(parts_.options.election_timeout) + parts_.options.election_timeout;
+  for (const auto& [id, member] : parts_.members.roster().members) {
+    const core::Progress* peer = raft.progress(id);
+    if (member.is_learner || peer == nullptr) continue;
+    // One that needs a snapshot could not catch up while the cluster's writes wait.
+    if (peer->match() < raft.log().before().index) continue;
+    TrialRequest& request = trials_[id];
+    if (request.in_flight || parts_.system.clock.now() < request.next) continue;
+    request.in_flight = true;
+    auto done = [this, voter = id, term = raft.term()](absl::Status outcome) {
+      parts_.inbox.run(
+          [this, voter, term, outcome = std::move(outcome)] { on_trial(voter, term, outcome); });
+    };
+    parts_.network.ask_for_trial(member.peer_urls, raft.term(), timeout, std::move(done));
+  }
+}
+
+void Handover::on_trial(MemberId voter, Term term, const absl::Status& outcome) {
+  TrialRequest& request = trials_[voter];
+  KEELSON_CHECK(request.in_flight, "a request is answered once");
+  request.in_flight = false;
+  // Soon enough that the next result can arrive while this one still counts.
+  request.next = parts_.system.clock.now() + parts_.options.election_timeout / 2;
+  if (term == parts_.node.raft().term()) request.result = trial_result_of(outcome);
+}
+
+// --- Links ---
+
+size_t Handover::count_connected_voters() const {
+  const core::Raft& raft = parts_.node.raft();
+  const auto is_connected = [&](MemberId id) {
+    if (id == raft.config().self || parts_.network.active_since(id)) return true;
+    const core::Progress* peer = raft.progress(id);
+    return peer != nullptr && peer->recently_active();
+  };
+  return static_cast<size_t>(std::ranges::count_if(raft.members().voters(), is_connected));
+}
+
+// While this leader lacks a voter, it asks the others how many they reach. That is only the motive
+// for a handover; the evidence is a trial.
+void Handover::survey_links() {
+  const core::Raft& raft = parts_.node.raft();
+  if (connected_voters_ == raft.members().voters().size()) {
+    better_connected_ = MemberId();
+    return;
   }
   const base::MonotonicTime now = parts_.system.clock.now();
-  if (now < next_question_ || asking_.exchange(true)) return MemberId(better_connected_);
-  next_question_ = now + parts_.options.election_timeout;
+  if (survey_in_flight_ || now < next_survey_) return;
+  survey_in_flight_ = true;
+  next_survey_ = now + parts_.options.election_timeout;
   std::vector<std::vector<std::string>> peers;
   for (const auto& [id, member] : parts_.members.roster().members) {
     const core::Progress* peer = raft.progress(id);
-    if (!member.is_learner && peer != nullptr && peer->match() >= raft.log().before().index &&
-        parts_.network.active_since(id))
-      peers.push_back(member.peer_urls);
+    if (member.is_learner || peer == nullptr) continue;
+    const bool is_current = peer->match() >= raft.log().before().index;
+    if (is_current && parts_.network.active_since(id)) peers.push_back(member.peer_urls);
   }
-  parts_.network.ask_about_disks(peers, [this, own](const node::Network::DiskReports& reports) {
-    node::DiskReport best{.member = {}, .connected_voters = own};
-    for (const auto& report : reports) {
-      if (report.ok() && report->connected_voters > best.connected_voters) best = *report;
-    }
-    better_connected_ = best.member.value();
-    none_reaches_more_ = std::ranges::all_of(reports, [own](const auto& report) {
-      return report.ok() && report->connected_voters > 0 && report->connected_voters <= own;
-    });
-    asking_ = false;
-  });
-  return MemberId(better_connected_);
+  auto done = [this, own_count = connected_voters_](node::Network::DiskReports reports) {
+    parts_.inbox.run(
+        [this, own_count, reports = std::move(reports)] { on_survey(own_count, reports); });
+  };
+  parts_.network.ask_about_disks(peers, std::move(done));
+}
+
+void Handover::on_survey(size_t own_count, const node::Network::DiskReports& reports) {
+  KEELSON_CHECK(survey_in_flight_, "a survey is answered once");
+  survey_in_flight_ = false;
+  better_connected_ = MemberId();
+  size_t best_count = own_count;
+  for (const absl::StatusOr<node::DiskReport>& report : reports) {
+    if (!report.ok() || report->connected_voters <= best_count) continue;
+    best_count = report->connected_voters;
+    better_connected_ = report->member;
+  }
 }
 
 }  // namespace keelson::native

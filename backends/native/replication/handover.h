@@ -1,9 +1,8 @@
-// Gathers the facts for handover_rule.h, and transfers the leadership when that says so.
+// Gathers the facts for handover_rule.h, and does what that decides.
 #pragma once
 
-#include <atomic>
+#include <map>
 #include <optional>
-#include <vector>
 
 #include "backends/native/entries/log_members.h"
 #include "backends/native/entries/wal_queue.h"
@@ -12,7 +11,7 @@
 
 namespace keelson::native {
 
-// All are valid during step().
+// `inbox` outlives the network. The others are valid while the node's tasks run.
 struct HandoverParts {
   const NativeOptions& options;
   const NativeParts& system;
@@ -21,34 +20,48 @@ struct HandoverParts {
   const WalQueue& queue;
   node::Node& node;
   node::Network& network;
+  node::Inbox& inbox;  // for the peers' answers
 };
 
-// Log thread only, except where noted. It outlives the network.
+// Log thread only.
 class Handover {
  public:
   explicit Handover(const HandoverParts& parts);
 
-  // Whether the node has ticked since the last step().
-  bool due() const { return parts_.node.next_wakeup() != next_tick_; }
+  // Whether the node has ticked since the last step(), or will before its next tasks.
+  bool due() const;
   // Call it from a task of the node.
   void step();
-  // Including this member. Thread-safe.
+  // Including this member. As of the last step().
   size_t connected_voters() const { return connected_voters_; }
+  const HandoverRule& rule() const { return rule_; }
 
  private:
-  MemberId find_better_connected();
-  std::vector<VoterFacts> voters() const;
-  MemberId next_successor();
+  // This leader's requests to one voter. One is in flight at a time.
+  struct TrialRequest {
+    bool in_flight = false;
+    base::MonotonicTime next;                 // none is sent before
+    TrialResult result = TrialResult::kNone;  // that the rule has not seen yet
+  };
+
+  size_t count_connected_voters() const;
+  LeaderFacts take_facts();
+  void carry_out(const HandoverDecision& decision);
+  void report(const HandoverDecision& decision) const;
+  void ask_for_trials();
+  void on_trial(MemberId voter, Term term, const absl::Status& outcome);
+  void survey_links();
+  void on_survey(size_t own_count, const node::Network::DiskReports& reports);
 
   const HandoverParts parts_;
   HandoverRule rule_;
   std::optional<base::MonotonicTime> next_tick_;
-  base::MonotonicTime next_question_;
-  size_t attempts_ = 0;
-  std::atomic<size_t> connected_voters_{0};
-  std::atomic<bool> asking_{false};
-  std::atomic<uint64_t> better_connected_{0};   // by the last responses
-  std::atomic<bool> none_reaches_more_{false};  // likewise, and all could tell
+  std::map<MemberId, TrialRequest> trials_;
+
+  size_t connected_voters_ = 0;
+  bool survey_in_flight_ = false;
+  base::MonotonicTime next_survey_;
+  MemberId better_connected_;  // by the last survey
 };
 
 }  // namespace keelson::native

@@ -1,10 +1,22 @@
-// Decides when a leader hands over because its disk has stalled or a link is down
-// (docs/decisions/0023-slow-disks.md). Pure and not thread-safe. Time is counted in Raft's ticks,
-// so a paused process gathers no evidence.
+// Decides when a leader gives up the leadership by itself, because its disk has stalled or one of
+// its links is down (docs/decisions/0023-slow-disks.md). The cases are a table in handover_rule.cc.
+//
+// A leader whose disk has stalled cannot vote, and cannot be elected again. So it stays, and serves
+// what it can, unless the others have shown that they can do without it:
+//
+//   - A successor has won a trial election (raft/core/trial.cc). It gets the leadership.
+//   - etcd and earlier releases run no trials. If their disks work, the leader falls silent for a
+//     moment, so that they hold a real pre-vote. If that fails, it goes on leading.
+//
+// Pure and not thread-safe. Time is counted in Raft's ticks, so a paused process gathers no
+// evidence.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string_view>
+#include <variant>
 #include <vector>
 
 #include "api/base/clock.h"
@@ -12,41 +24,120 @@
 
 namespace keelson::native {
 
-// A voter as its leader sees it.
-struct VoterFacts {
-  MemberId id;
-  Index match{};        // 0 while it is not connected
-  bool hidden = false;  // it does not respond to the leader, but perhaps to the others
+enum class TrialResult : uint8_t {
+  kNone,
+  kWon,
+  kLost,         // or the voter has not answered
+  kUnsupported,  // it is etcd, or an earlier release
 };
 
-// The voters that have synced `index`, if they might form a quorum. The leader has no match.
-std::vector<MemberId> successors(const std::vector<VoterFacts>& voters, Index index);
+// Another voter, as its leader sees it.
+struct VoterFacts {
+  MemberId id;
+  Index match = Index();
+  bool active = false;                     // see core::Progress::recently_active()
+  TrialResult trial = TrialResult::kNone;  // that has ended since the previous tick
+};
 
-// All empty on a member that does not lead.
 struct LeaderFacts {
-  Index saved{}, commit{}, last{};
-  std::optional<base::MonotonicTime> saving_since{};  // identifies the write in progress
-  bool clients_wait = false;                          // for this member's disk
-  MemberId better_connected{};                        // a voter that reaches more voters; 0 if none
-  bool others_could_commit = false;  // there are successors() for an uncommitted entry
+  Term term = Term();
+  Index commit = Index();
+  Index last = Index();
+  std::optional<base::MonotonicTime> saving_since = {};  // identifies the write in progress
+  bool clients_wait = false;                             // for this member's disk
+  MemberId better_connected = MemberId();  // a voter that reaches more voters; 0 if none
+  size_t quorum = 0;
+  std::vector<VoterFacts> voters = {};
+};
+
+enum class HandoverAction : uint8_t {
+  kServe,
+  kAskForTrials,  // and serve
+  kTransfer,      // to the successor, while proposals wait
+  kBeSilent,
+};
+
+enum class HandoverCause : uint8_t { kNone, kDiskStalled, kLinkDown };
+
+struct HandoverDecision {
+  std::string_view name;  // of the case
+  HandoverAction action = HandoverAction::kServe;
+  // Set on the first tick of a transfer or a silence.
+  HandoverCause begins = HandoverCause::kNone;
+  MemberId successor = MemberId();  // of kTransfer
+  // Propose an empty entry. It tests the disks of voters that run no trials.
+  bool test_disks = false;
 };
 
 class HandoverRule {
  public:
-  // kUnproven: propose an empty entry, which shows whether the others can still commit.
-  enum class Cause : uint8_t { kNone, kUnproven, kDiskStalled, kLinkDown };
+  // Both are timeouts.
+  HandoverRule(uint64_t election_ticks, uint64_t request_ticks);
 
-  HandoverRule(uint64_t election_ticks, uint64_t request_ticks)
-      : election_ticks_(election_ticks), request_ticks_(request_ticks) {}
-  // Returns why to hand over now.
-  Cause tick(const LeaderFacts& facts);
+  // Call one of these on every tick.
+  HandoverDecision tick(const LeaderFacts& facts);
+  void tick_as_follower();
+
+  // Whether one write has lasted so long that this member's vote cannot be counted on.
+  bool write_is_overdue() const;
+  // The most current voter that has won a trial within the last election timeout; 0 if none.
+  MemberId successor() const;
 
  private:
-  const uint64_t election_ticks_, request_ticks_;
-  LeaderFacts previous_;
-  uint64_t uncommitted_ = 0, stalled_ = 0, blocking_ = 0,
-           cut_off_ = 0;  // for how long each has held
-  uint64_t since_handover_ = 0, pause_ = 0;
+  using Tick = uint64_t;  // counted from this object's start
+
+  // What a leader knows of another voter.
+  struct Voter {
+    Index match;
+    Tick active_at = 0;
+    std::optional<Tick> won_at;  // its last trial
+    bool runs_trials = true;     // as far as is known
+  };
+  // One write of this member's disk.
+  struct Write {
+    base::MonotonicTime id;
+    Tick began_at = 0;
+    // When the others first showed that their disks work, while this write was overdue.
+    std::optional<Tick> others_ahead_at;
+    // Voters that run no trials show that by syncing this entry.
+    std::optional<Index> test_entry;
+  };
+  // What a leader has seen in one term.
+  struct Evidence {
+    Term term;
+    std::map<MemberId, Voter> voters;
+    std::optional<Write> write;
+    Index commit;
+    Tick caught_up_at = 0;  // when the commit index last advanced, or had reached the last entry
+    std::optional<Tick> link_down_at;
+  };
+  struct Watching {};
+  struct Transferring {
+    MemberId to;
+    Tick deadline;
+  };
+  struct Silent {
+    Tick deadline;
+  };
+
+  void observe(const LeaderFacts& facts);
+  void observe_voters(const LeaderFacts& facts);
+  bool choose_test_entry(const LeaderFacts& facts);
+  bool has_won_recently(MemberId voter) const;
+  bool older_voters_might_elect(size_t quorum) const;
+  bool link_is_down() const;
+  std::optional<HandoverDecision> continue_handover(const LeaderFacts& facts);
+  HandoverDecision decide(const LeaderFacts& facts);
+  void begin_handover(const HandoverDecision& decision);
+
+  const uint64_t election_ticks_;
+  const uint64_t request_ticks_;
+  Tick now_ = 0;
+  std::optional<Evidence> evidence_;  // while this member leads
+  std::variant<Watching, Transferring, Silent> phase_;
+  // These outlast a term, so that two members cannot pass the leadership back and forth.
+  Tick last_handover_at_ = 0;
+  uint64_t rest_ticks_ = 0;  // after that
 };
 
 }  // namespace keelson::native

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "backends/native/replica/replica.h"
+
 namespace keelson::native {
 
 void PeerReceiver::on_message(core::Message message) {
@@ -19,28 +21,36 @@ std::unique_ptr<node::IncomingSnapshot> PeerReceiver::on_snapshot(core::Message 
 }
 
 void PeerReceiver::deliver(core::Message message) {
-  if (open()) inbox_.receive(std::move(message));
+  if (open()) log_thread_.inbox().receive(std::move(message));
 }
 
 void PeerReceiver::on_unreachable(MemberId member) {
   if (!open()) return;
-  inbox_.run([this, member] { callbacks_.node().report_unreachable(member); });
+  log_thread_.post([member](Replica& replica) { replica.node().report_unreachable(member); });
 }
 
 void PeerReceiver::on_snapshot_sent(MemberId member, Index index, bool succeeded) {
   if (!open()) return;
-  inbox_.run([=, this] { callbacks_.snapshot_sent(member, index, succeeded); });
+  log_thread_.post(
+      [=](Replica& replica) { replica.catch_up().on_snapshot_sent(member, index, succeeded); });
 }
 
 void PeerReceiver::on_removed() {
   if (!open()) return;
-  inbox_.run([this] { callbacks_.removed(); });
+  log_thread_.post([](Replica& replica) { replica.on_removed(); });
 }
 
 void PeerReceiver::on_state_wanted(MemberId member, Index at_least, base::Done<absl::Status> done) {
   if (!open()) return std::move(done)(absl::UnavailableError("this member is not running"));
-  inbox_.run([=, this, done = std::move(done)]() mutable {
-    std::move(done)(callbacks_.send_state(member, at_least));
+  log_thread_.post([=, done = std::move(done)](Replica& replica) mutable {
+    std::move(done)(replica.send_state(member, at_least));
+  });
+}
+
+void PeerReceiver::on_trial_wanted(Term term, base::Done<absl::Status> done) {
+  if (!open()) return std::move(done)(absl::UnavailableError("this member is not running"));
+  log_thread_.post([term, done = std::move(done)](Replica& replica) mutable {
+    replica.node().run_trial(term, std::move(done));
   });
 }
 

@@ -7,25 +7,22 @@
 #include <string>
 
 #include "backends/native/repair/state_fetch.h"
+#include "backends/native/replica/log_thread.h"
 #include "backends/native/replication/received_snapshot.h"
 #include "raft/node/network.h"
-#include "raft/node/node.h"
 
 namespace keelson::native {
 
 // Thread-safe.
 class PeerReceiver final : public node::Inbound {
  public:
-  // Called on the log thread, except for the last.
-  struct Callbacks {
-    std::function<node::Node&()> node;
-    std::function<void(MemberId, Index, bool)> snapshot_sent;
-    std::function<void()> removed;
-    std::function<absl::Status(MemberId, Index)> send_state;
-    std::function<node::DiskReport()> disk_report;
-  };
-  PeerReceiver(const ReceivingParts& parts, node::Inbox& inbox, Callbacks callbacks)
-      : parts_(parts), inbox_(inbox), callbacks_(std::move(callbacks)), fetch_(parts) {}
+  // `log_thread` outlives it. `disk_report` is called on any thread.
+  PeerReceiver(const ReceivingParts& parts, LogThread& log_thread,
+               std::function<node::DiskReport()> disk_report)
+      : parts_(parts),
+        log_thread_(log_thread),
+        disk_report_(std::move(disk_report)),
+        fetch_(parts) {}
 
   void on_message(core::Message message) override;
   std::unique_ptr<node::IncomingSnapshot> on_snapshot(core::Message message) override;
@@ -33,8 +30,9 @@ class PeerReceiver final : public node::Inbound {
   void on_snapshot_sent(MemberId member, Index index, bool succeeded) override;
   void on_removed() override;
   bool has_state() override { return has_state_; }
-  node::DiskReport disk_report() override { return callbacks_.disk_report(); }
+  node::DiskReport disk_report() override { return disk_report_(); }
   void on_state_wanted(MemberId member, Index at_least, base::Done<absl::Status> done) override;
+  void on_trial_wanted(Term term, base::Done<absl::Status> done) override;
 
   StateFetch& fetch() { return fetch_; }
   // Without a state there is no node, so only what fetch() asks for is taken.
@@ -47,8 +45,8 @@ class PeerReceiver final : public node::Inbound {
   void deliver(core::Message message);
 
   const ReceivingParts parts_;
-  node::Inbox& inbox_;
-  const Callbacks callbacks_;
+  LogThread& log_thread_;
+  const std::function<node::DiskReport()> disk_report_;
   StateFetch fetch_;
   std::atomic<bool> closed_{false}, has_state_{true};
 };

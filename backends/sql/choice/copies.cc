@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 
 namespace keelson::sql::rule {
 
@@ -84,7 +84,7 @@ bool is_rival(const Claimant& claimant) {
   return claimant.memory.rivals.contains(claimant.copy.seen->address);
 }
 
-constexpr backends::Case<Claimant, Claim> kClaimCases[] = {
+constexpr base::Case<Claimant, Claim> kClaimCases[] = {
     // No takeover could be recorded on it.
     {"read-only", {rejects_writes}, Claim::kNone},
     // Nothing has changed.
@@ -100,7 +100,7 @@ constexpr backends::Case<Claimant, Claim> kClaimCases[] = {
     // It accepted writes while home was in use, so it was not promoted in a failover.
     {"rival", {is_rival}, Claim::kNone},
     // It may be the standby of a failover that no instance has followed yet.
-    {"promoted", {backends::otherwise}, Claim::kPromoted},
+    {"promoted", {base::otherwise}, Claim::kPromoted},
 };
 
 }  // namespace
@@ -142,7 +142,7 @@ bool is_former_primary(const Memory& memory, const Copy& copy) {
 }
 
 Claim claim_of(const Memory& memory, const Situation& situation, const Copy& copy) {
-  return backends::select_case(kClaimCases, Claimant{memory, situation, copy}).outcome;
+  return base::select_case(kClaimCases, Claimant{memory, situation, copy}).outcome;
 }
 
 std::string name_of(const Observation& seen) {

@@ -3,8 +3,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 
 namespace keelson::sql::rule {
 
@@ -115,7 +115,7 @@ std::string doubt_unknown_sibling(const Suspect& suspect) {
 }
 
 // The server is beyond doubt if no row applies.
-constexpr backends::Case<Suspect, std::string (*)(const Suspect&)> kDoubtCases[] = {
+constexpr base::Case<Suspect, std::string (*)(const Suspect&)> kDoubtCases[] = {
     // Its record names another server, so it may be a logical replica that lags.
     {"never used", {never_written_through}, doubt_unused},
     // It was fenced off in a failover that this instance has followed.
@@ -143,7 +143,7 @@ Choice choose_read_only(const Memory& memory, const Situation& situation, const 
     KEELSON_CHECK(!each.writable, "a writable copy is chosen by its claim");
     if (each.seen->server.role != Role::kReadOnlyPrimary) continue;
     const Suspect suspect{memory, situation, each, *each.seen, find_challenger(copies, each)};
-    const auto* doubt = backends::find_case(kDoubtCases, suspect);
+    const auto* doubt = base::find_case(kDoubtCases, suspect);
     if (doubt == nullptr) return accept(Choice::Action::kUse, each);
     absl::StrAppend(&doubts, name_of(*each.seen), " is read-only, and ", doubt->outcome(suspect),
                     "; ");

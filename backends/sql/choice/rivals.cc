@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 
 namespace keelson::sql::rule {
 
@@ -54,7 +54,7 @@ bool home_is_in_use(const Address& address) {
   return address.choice.action == Choice::Action::kUse && address.choice.at_home;
 }
 
-constexpr backends::Case<Address, Rivalry> kRivalCases[] = {
+constexpr base::Case<Address, Rivalry> kRivalCases[] = {
     // A rival does not catch up by being down.
     {"silent", {is_silent}, Rivalry::kUnchanged},
     // It has another store or none, or it is a second address of a server.
@@ -68,7 +68,7 @@ constexpr backends::Case<Address, Rivalry> kRivalCases[] = {
     // In a switchover both accept writes too, but only briefly.
     {"writable beside home", {accepts_writes, home_is_in_use}, Rivalry::kGrowing},
     // It is read-only, or home is away and this may be the failover.
-    {"no evidence", {backends::otherwise}, Rivalry::kUnchanged},
+    {"no evidence", {base::otherwise}, Rivalry::kUnchanged},
 };
 
 }  // namespace
@@ -79,7 +79,7 @@ void track_rivals(Memory& memory, const Situation& situation, const Copies& copi
   for (const Observation& each : situation.servers) {
     const auto copy = std::ranges::find(copies, &each, &Copy::seen);
     const Address address{memory, situation, choice, each, copy == copies.end() ? nullptr : &*copy};
-    switch (backends::select_case(kRivalCases, address).outcome) {
+    switch (base::select_case(kRivalCases, address).outcome) {
       case Rivalry::kUnchanged:
         break;
       case Rivalry::kEnded:

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 
 namespace keelson::sql::rule {
 
@@ -124,7 +124,7 @@ StartDecision refuse_competing_candidates(const Start& start) {
           .forget = remembers_a_store(start)};
 }
 
-constexpr backends::Case<Start, StartDecision (*)(const Start&)> kStartCases[] = {
+constexpr base::Case<Start, StartDecision (*)(const Start&)> kStartCases[] = {
     // Only the operator knows which one is meant.
     {"different stores", {stores_differ}, refuse_different_stores},
     // The usual start.
@@ -140,7 +140,7 @@ constexpr backends::Case<Start, StartDecision (*)(const Start&)> kStartCases[] =
     // Two instances could each create a store on another server (guarantee 3).
     {"several empty primaries", {candidates_compete}, refuse_competing_candidates},
     // The first start.
-    {"new store", {backends::otherwise}, create_store},
+    {"new store", {base::otherwise}, create_store},
 };
 
 }  // namespace
@@ -148,7 +148,7 @@ constexpr backends::Case<Start, StartDecision (*)(const Start&)> kStartCases[] =
 StartDecision decide_start(const Memory& memory, const Situation& situation) {
   KEELSON_CHECK(situation.starting, "a running instance keeps its store");
   const Start start = survey_start(memory, situation);
-  return backends::select_case(kStartCases, start).outcome(start);
+  return base::select_case(kStartCases, start).outcome(start);
 }
 
 }  // namespace keelson::sql::rule

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 #include "backends/sql/choice/read_only_cases.h"
 
 namespace keelson::sql::rule {
@@ -196,7 +196,7 @@ Choice refuse_split(const Contest& contest) {
                                    " has, which still accepts more"));
 }
 
-constexpr backends::Case<Contest, Choice (*)(const Contest&)> kSuccessorCases[] = {
+constexpr base::Case<Contest, Choice (*)(const Contest&)> kSuccessorCases[] = {
     // No server that has answered has the store.
     {"no copy", {no_copy}, refuse_no_copy},
     // Reads may still be possible, by the table in read_only_cases.cc.
@@ -223,7 +223,7 @@ constexpr backends::Case<Contest, Choice (*)(const Contest&)> kSuccessorCases[] 
     // Home is taken to be gone for good (guarantee 1).
     {"move after the grace period", {grace_period_over}, use_successor},
     // Home may only be restarting.
-    {"grace period", {backends::otherwise}, wait_for_home},
+    {"grace period", {base::otherwise}, wait_for_home},
 };
 
 }  // namespace
@@ -240,7 +240,7 @@ Choice choose_among_copies(const Memory& memory, const Situation& situation, con
                            ClusterId store) {
   Contest contest{memory, situation, copies, store};
   compare_claims(contest);
-  return backends::select_case(kSuccessorCases, contest).outcome(contest);
+  return base::select_case(kSuccessorCases, contest).outcome(contest);
 }
 
 }  // namespace keelson::sql::rule

@@ -26,7 +26,6 @@ struct Environment {
 
   base::Duration request_timeout() const { return base::request_timeout(options.election_timeout); }
   base::Executor make_executor(base::Executor::Options executor) const {
-    executor.run_inline = options.stepped;
     return {threads, clock, std::move(executor)};
   }
 };

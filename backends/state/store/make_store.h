@@ -28,6 +28,7 @@
 #include "backends/contract/log.h"
 #include "backends/contract/state_reader.h"
 #include "backends/state/store/compaction/auto_compactor.h"
+#include "backends/state/store/injected_deadlock.h"
 #include "backends/state/store/membership/member_options.h"
 #include "backends/state/store/write/write_gate.h"
 
@@ -61,8 +62,11 @@ struct StoreOptions {
   int64_t memory_refuse_bytes = 0;
   // A limit of its own for the values that can be evicted; 0: none.
   int64_t value_cache_bytes = 0;
+  // Values that wait for a checkpoint may exceed that limit by half of it, and at least by this.
+  int64_t min_unsaved_bytes = int64_t{64} << 20;
   // For large responses and deletes; null: they are unlimited.
   std::shared_ptr<base::MemoryBudget> memory_budget;
+  int64_t unreserved_bytes = int64_t{32} << 10;  // smaller ones do not count as large
   // The part of the value cache that does not yield to responses, for the values not yet saved.
   int64_t min_cache_bytes() const { return std::min(value_cache_bytes, memory_limit_bytes / 32); }
   // Defragmented after compactions; must outlive the store. Null: records are never relocated.
@@ -81,9 +85,7 @@ struct StoreOptions {
   model::SimpleTokens* simple_tokens = nullptr;  // must outlive the store; null: none are kept
   WriteGate gate;                                // for clients' writes; empty: all are admitted
   model::PrefixQuotas* prefix_quotas = nullptr;  // likewise; must outlive the store
-  // For simulations: the store starts no threads. Its owner calls RunningStore::step(), and hashes,
-  // disk reads and snapshots run on the caller's thread.
-  bool stepped = false;
+  InjectedDeadlock injected_deadlock = InjectedDeadlock::kNone;
 };
 
 // Each must outlive the store.
@@ -110,9 +112,6 @@ class RunningStore {
   // Waits until the member may serve clients (MemberPublisher). False if `timeout` passes first or
   // the store stops. Thread-safe.
   virtual bool wait_ready(base::Duration timeout) = 0;
-  // Does the work that is due, and returns the time until more is, unless the log or a request
-  // brings some. REQUIRES: StoreOptions::stepped, and one thread for all calls.
-  virtual base::Duration step() = 0;
   // Stops the log and the threads. Pending requests fail with kStopped or kTimeout, and later ones
   // with kStopped. Idempotent; the destructor calls it too.
   virtual void stop() = 0;

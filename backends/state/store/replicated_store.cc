@@ -63,7 +63,6 @@ void ReplicatedStore::stop() {
   watchdog_.stop();
   log_.stop();
   loop_.stop();
-  gate_.notify();
   snapshots_.stop();
   barriers_.stop();
   reads_.stop();

@@ -53,7 +53,6 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   void set_event_sink(model::EventSink* sink) override { applier_.set_event_sink(sink); }
   absl::Status start() override;
   bool wait_ready(base::Duration timeout) override { return publisher_.wait_ready(timeout); }
-  base::Duration step() override { return loop_.step(); }
   void stop() override;
 
  private:

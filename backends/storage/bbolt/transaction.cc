@@ -168,6 +168,11 @@ void Transaction::end_whole() {
 
 // --- The end ---
 
+absl::Status Transaction::write_pages() {
+  pages_.flush();
+  return pages_.error();
+}
+
 absl::Status Transaction::prepare() {
   KEELSON_CHECK(bucket_.empty() && !prepared_, "prepared once, after the last bucket");
   PageBuilder root(kLeafFlag);

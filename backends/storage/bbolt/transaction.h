@@ -38,6 +38,8 @@ class Transaction {
   // The lowest free page from which `pages` would fit.
   uint64_t lowest_fit(uint64_t pages) { return pages_.free().lowest(pages).page; }
 
+  // Writes the pages that are complete, which are otherwise buffered.
+  absl::Status write_pages();
   void set_stamp(Stamp stamp) { stamp_ = stamp; }  // in place of the file's
   // Writes the remaining pages. Until commit(), readers see the file as it was.
   absl::Status prepare();

@@ -1,7 +1,6 @@
 #include "backends/storage/values/file_values.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "api/base/check.h"
@@ -35,13 +34,7 @@ std::shared_ptr<RowFile> FileValues::file() const {
 
 absl::StatusOr<model::RecordRef> FileValues::load(const model::Record& evicted) {
   const base::MonotonicTime started = parts_.clock.now();
-  using std::chrono::milliseconds;
-  // A network volume may fail for a moment.
-  static constexpr base::Duration kDelays[] = {milliseconds(10), milliseconds(100),
-                                               milliseconds(1000)};
-  static constexpr base::Duration kNoDelays[std::size(kDelays)] = {};
-  absl::StatusOr<model::RecordRef> loaded =
-      file()->load(evicted, parts_.waits ? kDelays : kNoDelays);
+  absl::StatusOr<model::RecordRef> loaded = file()->load(evicted, parts_.pause);
   parts_.read_seconds.observe(base::seconds(parts_.clock.now() - started));
   return loaded;
 }

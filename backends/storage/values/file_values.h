@@ -19,7 +19,7 @@ struct FileValuesParts {
   base::Histogram& read_seconds;  // from read_histogram()
   size_t min_value_bytes;
   std::function<void()> request_store;  // wakes the writer; must not block
-  bool waits = true;                    // between the attempts of a read; false in simulations
+  RowFile::Pause pause;                 // between the attempts of a read
 };
 
 base::Histogram& read_histogram(base::Registry& registry);

@@ -7,7 +7,6 @@
 #include "api/base/check.h"
 #include "api/base/digest.h"
 #include "api/base/status.h"
-#include "api/base/waiter.h"
 #include "api/model/key_value.h"
 
 namespace keelson::values {
@@ -101,15 +100,19 @@ absl::StatusOr<model::RecordRef> RowFile::parse(const Found& found, std::string_
 }
 
 absl::StatusOr<model::RecordRef> RowFile::load(const model::Record& evicted,
-                                               std::span<const base::Duration> retry_delays) const {
+                                               const Pause& pause) const {
+  using std::chrono::milliseconds;
+  // A network volume may fail for a moment.
+  static constexpr base::Duration kRetryDelays[] = {milliseconds(10), milliseconds(100),
+                                                    milliseconds(1000)};
   const std::optional<Found> found = find(model::RowId::of(evicted));
   absl::StatusOr<model::RecordRef> loaded =
       found ? read(*found, evicted) : absl::NotFoundError("the file has no such row");
-  for (const base::Duration delay : retry_delays) {
-    if (loaded.ok() || !found) break;
+  for (const base::Duration delay : kRetryDelays) {
+    if (loaded.ok() || !found || !pause) break;
     // Wrong bytes do not change with time, but they may be wrong in the system's cache only.
     const bool wrong = absl::IsDataLoss(loaded.status());
-    wrong ? file_->forget_cached() : void(base::Waiter().sleep(delay));
+    wrong ? file_->forget_cached() : pause(delay);
     loaded = read(*found, evicted);
     if (wrong) break;
   }

@@ -62,9 +62,10 @@ class RowFile {
   uint64_t oldest_read();
   int64_t memory_bytes() const { return static_cast<int64_t>(rows() * sizeof(RowPlace)); }
 
-  // As in backends::ValueStore. A failed read is repeated, after each of `retry_delays`.
+  // As in backends::ValueStore. With a `pause`, which blocks, a failed read is repeated.
+  using Pause = std::function<void(base::Duration)>;
   absl::StatusOr<model::RecordRef> load(const model::Record& evicted,
-                                        std::span<const base::Duration> retry_delays = {}) const;
+                                        const Pause& pause = nullptr) const;
   model::RecordRef load_cached(const model::Record& evicted) const;
   void prefetch(const model::Record& evicted) const;
 

@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 
 namespace keelson::values {
 namespace {
@@ -30,7 +31,8 @@ SpillStore::SpillStore(SpillOptions options, SpillParts parts, std::function<voi
           FileValuesParts{parts.clock, read_histogram(parts.metrics), options_.min_value_bytes,
                           [requested = requested_, wake = std::move(wake)] {
                             if (!requested->exchange(true) && wake) wake();
-                          }})) {}
+                          },
+                          [](base::Duration time) { base::Waiter().sleep(time); }})) {}
 
 absl::Status SpillStore::open() {
   if (file_ != nullptr) return absl::OkStatus();

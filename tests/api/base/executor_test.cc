@@ -13,6 +13,7 @@
 #include "shim/os/system.h"
 #include "tests/support/eventually.h"
 #include "tests/support/manual_clock.h"
+#include "tests/support/manual_threads.h"
 
 namespace keelson::base {
 namespace {
@@ -156,11 +157,18 @@ TEST_F(ExecutorTest, EveryJobIsCalledOnceWhileItStops) {
   EXPECT_EQ(ended, accepted);
 }
 
-TEST_F(ExecutorTest, RunsInlineForSimulations) {
-  Executor executor(threads_, clock_, {.name = "test", .run_inline = true});
-  std::thread::id thread;
-  executor.post([&](JobStatus) { thread = std::this_thread::get_id(); });
-  EXPECT_EQ(thread, std::this_thread::get_id());
+TEST_F(ExecutorTest, OnlyUrgentJobsStartWhileItHoldsBack) {
+  tests::ManualThreads threads(clock_);
+  Duration pause = 1s;
+  Executor executor(threads, clock_, {.name = "test", .hold_back = [&] { return pause; }});
+  executor.post(record("ordinary"));
+  executor.post({.urgent = true}, record("urgent"));
+  threads.settle();
+  EXPECT_THAT(await_calls(1), ElementsAre(Pair("urgent", kRun)));
+  pause = 0s;
+  clock_.advance(1s);
+  threads.settle();
+  EXPECT_THAT(await_calls(2), ElementsAre(Pair("urgent", kRun), Pair("ordinary", kRun)));
 }
 
 }  // namespace

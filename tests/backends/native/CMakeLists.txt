@@ -1,1 +1,2 @@
 keelson_test(backends_native_test DEPS backends_native_with_bugs support_sim_disk shim_os)
+target_compile_definitions(backends_native_test PRIVATE KEELSON_CASES="${CMAKE_CURRENT_SOURCE_DIR}/cases")

@@ -97,7 +97,7 @@ class CatchUpTest : public NativeCluster {
         "- resources: [secrets]\n  providers:\n  - aesgcm: {keys: [{name: a, secret: " +
         absl::Base64Escape(std::string(32, 'a')) + "}]}\n";
     for (int i = 1; i <= 3; ++i) {
-      Member& member = *(members_[i] = std::make_unique<Member>(static_cast<uint64_t>(i)));
+      Member& member = *(members_[i] = std::make_unique<Member>(static_cast<uint64_t>(i), clock_));
       std::unique_ptr<base::File> file =
           member.disk.open("/enc.yaml", base::OpenMode::kCreate, 0600).value();
       ASSERT_TRUE(file->write_at(0, config).ok());

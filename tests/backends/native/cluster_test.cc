@@ -49,11 +49,11 @@ TEST_F(NativeCluster, StepDownDoesNotWaitWithoutAQuorum) {
   const int last = leader();
   const auto finished = std::make_shared<int>(0);
   members_[last]->log->step_down([finished](Error) { ++*finished; });
-  (void)members_[last]->log->step();
+  members_[last]->step();
   for (int i = 0; i < 3; ++i) network_.cut_off(id((last + i) % 5 + 1), true);
   EXPECT_TRUE(run_until([&] { return *finished == 1; }, std::chrono::milliseconds(200)));
   members_[last]->log->step_down([finished](Error) { ++*finished; });
-  (void)members_[last]->log->step();
+  members_[last]->step();
   EXPECT_EQ(*finished, 2);
 }
 
@@ -241,7 +241,7 @@ TEST_F(NativeCluster, AMemberWithAFullDiskResignsAndResumes) {
     EXPECT_EQ(member.listener->failed().at(next), AppendFailure::kRefused);
     Error read = Error::kNone;
     member.log->read_barrier([&](backends::BarrierReply reply) { read = reply.error; });
-    (void)member.log->step();
+    member.step();
     EXPECT_EQ(read, Error::kNoLeader);
     member.disk.set_capacity(UINT64_MAX);
     ASSERT_TRUE(run_until([&] { return !member.log->status().disk_full && equal(); }));

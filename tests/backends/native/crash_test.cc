@@ -314,15 +314,15 @@ TEST_F(WalStorageTest, AFullDiskIsNoFatalFailure) {
 
 // A start ignores a snapshot beyond the commit index, and the entries before it are gone.
 TEST_F(WalStorageTest, AStopAfterAFailedInstallKeepsTheSnapshotCommitted) {
-  native::DiskBudget budget(disk_, directory_, options_);
-  node::Inbox inbox;
-  native::WalQueue queue({options_, parts_, storage_, budget, nullptr, inbox, [] {}});
+  native::DiskLedger ledger(disk_, directory_, options_);
+  node::Inbox inbox([] {});
+  native::WalQueue queue({options_, parts_, storage_, ledger, nullptr, inbox, [] {}});
   node::Save deferred;
   deferred.state = {Term(1), MemberId(), Index()};
   queue.save(std::move(deferred));
   const core::HardState installed{Term(2), MemberId(), Index(9)};
   ASSERT_OK(queue.restart_after({Index(9), Term(2), false, {}}, installed));
-  queue.flush_hard_state(true);
+  queue.flush_hard_state();
   ASSERT_OK(storage_.sync());
   wal::Recovered log;
   ASSERT_OK(wal::recover(disk_, "/wal", Index(), log));

@@ -1,4 +1,4 @@
-// When a leader hands over, and when it must not.
+// When a leader hands over, and when it must not. handover_test.cc checks whole clusters.
 #include "backends/native/replication/handover_rule.h"
 
 #include <gmock/gmock.h>
@@ -12,20 +12,36 @@ namespace {
 
 using testing::ElementsAre;
 using testing::IsEmpty;
+using FactsAt = std::function<LeaderFacts(uint64_t)>;
 
-// The ticks at which a leader with the default timeouts hands over.
-std::vector<uint64_t> handovers(uint64_t ticks, const std::function<LeaderFacts(uint64_t)>& facts) {
+// The ticks at which a leader with the default timeouts hands over. Each time it is elected again.
+std::vector<uint64_t> handovers(uint64_t ticks, const FactsAt& facts_at,
+                                HandoverAction expected = HandoverAction::kTransfer) {
   HandoverRule rule(10, 70);
   std::vector<uint64_t> out;
   for (uint64_t tick = 0; tick < ticks; ++tick) {
-    if (rule.tick(facts(tick)) > HandoverRule::Cause::kUnproven) out.push_back(tick);
+    LeaderFacts facts = facts_at(tick);
+    facts.term = Term(1 + out.size());
+    const HandoverDecision decision = rule.tick(facts);
+    if (decision.begins == HandoverCause::kNone) continue;
+    EXPECT_EQ(decision.action, expected) << decision.name;
+    out.push_back(tick);
   }
   return out;
 }
 
-// The others commit an entry on every tick.
+// One write of the leader lasts for ever. The others commit an entry on every tick.
+LeaderFacts stalled(uint64_t tick, TrialResult trial) {
+  const Index commit(tick + 2);
+  return {.commit = commit,
+          .last = commit.next(),
+          .saving_since = base::MonotonicTime(),
+          .quorum = 2,
+          .voters = {{MemberId(2), commit, true, trial}, {MemberId(3), commit, true, trial}}};
+}
+
 LeaderFacts stalled_alone(uint64_t tick) {
-  return {Index(1), Index(tick + 2), Index(tick + 3), base::MonotonicTime()};
+  return stalled(tick, TrialResult::kWon);
 }
 
 TEST(HandoverRule, LeavesAStalledDiskWithGrowingPauses) {
@@ -33,31 +49,33 @@ TEST(HandoverRule, LeavesAStalledDiskWithGrowingPauses) {
 }
 
 TEST(HandoverRule, DoesNotPauseWhileClientsWait) {
-  const auto facts = [](uint64_t) {
-    return LeaderFacts{Index(1), Index(9), Index(9), base::MonotonicTime(), true};
+  const auto facts = [](uint64_t tick) {
+    LeaderFacts out = stalled_alone(tick);
+    out.clients_wait = true;
+    return out;
   };
-  EXPECT_THAT(handovers(70, facts), ElementsAre(20, 40, 60));
+  EXPECT_THAT(handovers(70, facts), ElementsAre(20, 41, 62));
 }
 
-// A voter that responds looks silent for a moment after each CheckQuorum.
 TEST(HandoverRule, LeavesAStalledDiskThatKeepsTheOthersFromCommitting) {
-  const auto silent_every = [](uint64_t period) {
-    return [period](uint64_t tick) {
-      return LeaderFacts{Index(1), Index(1), Index(2),          base::MonotonicTime(),
-                         false,    {},       tick % period == 0};
-    };
-  };
-  EXPECT_THAT(handovers(70, silent_every(1)), ElementsAre(20, 40, 60));
-  EXPECT_THAT(handovers(2000, silent_every(10)), IsEmpty());
+  EXPECT_THAT(handovers(70, [](uint64_t) { return stalled_alone(0); }), ElementsAre(20, 41, 62));
 }
 
-TEST(HandoverRule, ASuccessorNeedsAWorkingDiskAndAPossibleQuorum) {
-  const VoterFacts leader{MemberId(1)}, current{MemberId(2), Index(9)},
-      stalled{MemberId(3), Index(8)}, hidden{MemberId(4), Index(8), true};
-  EXPECT_THAT(successors({leader, current, hidden}, Index(9)), ElementsAre(current.id));
-  EXPECT_THAT(successors({leader, current, stalled}, Index(9)), IsEmpty());
-  EXPECT_THAT(successors({leader, hidden, hidden}, Index(9)), IsEmpty());
-  EXPECT_THAT(successors({leader, current, hidden, stalled}, Index(9)), IsEmpty());
+// The followers could not reach each other, so the cluster was left without a leader.
+TEST(HandoverRule, StaysWhileNobodyWinsATrial) {
+  const auto facts = [](uint64_t tick) {
+    LeaderFacts out = stalled(tick, TrialResult::kLost);
+    out.clients_wait = true;
+    return out;
+  };
+  EXPECT_THAT(handovers(2000, facts), IsEmpty());
+}
+
+TEST(HandoverRule, ATrialOfLongAgoIsNoEvidence) {
+  const auto facts = [](uint64_t tick) {
+    return stalled(tick, tick < 50 || tick == 300 ? TrialResult::kWon : TrialResult::kNone);
+  };
+  EXPECT_THAT(handovers(2000, facts), ElementsAre(300));
 }
 
 TEST(HandoverRule, KeepsASlowDisk) {
@@ -71,33 +89,62 @@ TEST(HandoverRule, KeepsASlowDisk) {
 
 TEST(HandoverRule, StaysInAStallOfAllDisksThatTheOthersLeaveFirst) {
   const auto facts = [](uint64_t tick) {
-    return LeaderFacts{Index(1), Index(tick < 600 ? 2 : 9), Index(9), base::MonotonicTime(), true};
+    LeaderFacts out = tick < 600 ? stalled(0, TrialResult::kLost) : stalled_alone(tick);
+    out.clients_wait = true;
+    return out;
   };
   EXPECT_THAT(handovers(615, facts), IsEmpty());
 }
 
-// The followers had synced the last entry just before the stall, and no other write came.
-TEST(HandoverRule, StaysInAStallOfAllDisksOfAnIdleCluster) {
-  for (const bool clients_wait : {false, true}) {
-    HandoverRule rule(10, 70);
-    LeaderFacts facts{Index(1), Index(2), Index(2), base::MonotonicTime(), clients_wait};
-    for (int tick = 0; tick < 1000; ++tick) {
-      const HandoverRule::Cause cause = rule.tick(facts);
-      ASSERT_NE(cause, HandoverRule::Cause::kDiskStalled);
-      if (cause == HandoverRule::Cause::kUnproven) facts.last = facts.last.next();
-    }
-    EXPECT_EQ(facts.last, Index(3));
-  }
+TEST(HandoverRule, FallsSilentForVotersThatRunNoTrials) {
+  const auto facts = [](uint64_t tick) {
+    LeaderFacts out = stalled(tick, TrialResult::kUnsupported);
+    out.clients_wait = true;
+    return out;
+  };
+  EXPECT_THAT(handovers(500, facts, HandoverAction::kBeSilent), ElementsAre(21, 121, 321));
 }
 
-TEST(HandoverRule, LeavesALinkOnlyIfItStaysDown) {
-  const auto up_every = [](uint64_t period) {
-    return [period](uint64_t tick) {
-      return LeaderFacts{.better_connected = MemberId(tick % period == 0 ? 0 : 2)};
+// The followers had synced the last entry just before the stall, and no other write came.
+TEST(HandoverRule, StaysInAStallOfAllDisksOfAnIdleCluster) {
+  HandoverRule rule(10, 70);
+  LeaderFacts facts = stalled(0, TrialResult::kUnsupported);
+  facts.last = facts.commit;
+  facts.clients_wait = true;
+  for (int tick = 0; tick < 1000; ++tick) {
+    const HandoverDecision decision = rule.tick(facts);
+    ASSERT_EQ(decision.begins, HandoverCause::kNone);
+    if (decision.test_disks) facts.last = facts.last.next();
+  }
+  EXPECT_EQ(facts.last, Index(3));
+}
+
+TEST(HandoverRule, ServesAgainSoonAfterASuccessorHasFailedToCampaign) {
+  HandoverRule rule(10, 70);
+  LeaderFacts facts = stalled_alone(0);
+  while (rule.tick(facts).begins == HandoverCause::kNone) {
+  }
+  // It may take long to catch up, but not to campaign.
+  for (int tick = 0; tick < 30; ++tick)
+    ASSERT_EQ(rule.tick(facts).action, HandoverAction::kTransfer);
+  for (VoterFacts& voter : facts.voters) voter.match = facts.last;
+  int ticks = 0;
+  while (rule.tick(facts).action == HandoverAction::kTransfer) ++ticks;
+  EXPECT_EQ(ticks, 20);
+}
+
+TEST(HandoverRule, LeavesALinkOnlyIfItStaysDownAndTheSuccessorWins) {
+  const auto up_every = [](uint64_t period, TrialResult trial) {
+    return [=](uint64_t tick) {
+      LeaderFacts out = stalled(tick, trial);
+      out.saving_since.reset();
+      out.better_connected = MemberId(tick % period == 0 ? 0 : 2);
+      return out;
     };
   };
-  EXPECT_THAT(handovers(500, up_every(1000)), ElementsAre(100, 200, 400));
-  EXPECT_THAT(handovers(2000, up_every(90)), IsEmpty());
+  EXPECT_THAT(handovers(500, up_every(1000, TrialResult::kWon)), ElementsAre(101, 202, 402));
+  EXPECT_THAT(handovers(2000, up_every(90, TrialResult::kWon)), IsEmpty());
+  EXPECT_THAT(handovers(2000, up_every(9000, TrialResult::kLost)), IsEmpty());
 }
 
 }  // namespace

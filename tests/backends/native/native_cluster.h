@@ -7,6 +7,7 @@
 
 #include "tests/backends/native/native_harness.h"
 #include "tests/support/local_network.h"
+#include "tests/support/manual_threads.h"
 #include "tests/support/status.h"
 
 namespace keelson::tests {
@@ -14,10 +15,14 @@ namespace keelson::tests {
 class NativeCluster : public testing::Test {
  protected:
   struct Member {
-    explicit Member(uint64_t seed) : disk(seed) {}
+    Member(uint64_t seed, ManualClock& clock) : disk(seed), threads(clock) {}
+    // Does all that is due.
+    void step() { threads.settle(); }
+
     SimDisk disk;
+    ManualThreads threads;
     std::unique_ptr<crypt::KeyManager> keys;  // null: nothing is encrypted
-    bool paused = false;                      // its log is not stepped
+    bool paused = false;                      // its workers do not run
     std::unique_ptr<HistoryListener> listener;
     std::unique_ptr<native::NativeLog> log;
   };
@@ -30,7 +35,7 @@ class NativeCluster : public testing::Test {
     out.name = "m" + std::to_string(number);
     out.peer_urls = url(number);
     out.seed = static_cast<uint64_t>(number);
-    out.stepped = true;
+    out.segment_bytes = segment_bytes_;
     out.checkpoint_bytes = checkpoint_bytes_;
     out.kept_entries = catchup_entries_;
     for (int i = 1; i <= initial_members; ++i) {
@@ -41,14 +46,14 @@ class NativeCluster : public testing::Test {
   }
   Member& start(int number, native::NativeOptions with) {
     if (!members_.contains(number)) {
-      members_[number] = std::make_unique<Member>(static_cast<uint64_t>(number));
+      members_[number] = std::make_unique<Member>(static_cast<uint64_t>(number), clock_);
     }
     Member& member = *members_[number];
     member.listener = std::make_unique<HistoryListener>();
-    native::NativeParts parts{member.disk, digests_, clock_, threads_, logger_, metrics_};
+    native::NativeParts parts{member.disk, digests_, clock_, member.threads, logger_, metrics_};
     parts.key_manager = member.keys.get();
-    parts.connect = [this](const backends::Identity& identity, node::Inbound& inbound) {
-      return network_.connect(identity.member, inbound);
+    parts.connect = [this, number](const backends::Identity& identity, node::Inbound& inbound) {
+      return network_.connect(identity.member, inbound, url(number).front());
     };
     member.log = std::make_unique<native::NativeLog>(std::move(with), parts);
     EXPECT_OK(member.log->start(*member.listener));
@@ -63,16 +68,17 @@ class NativeCluster : public testing::Test {
     member.log.reset();
   }
 
-  // Time goes by in steps of 10 ms until the condition holds.
+  // Time goes by in steps until the condition holds.
   template <class Condition>
-  bool run_until(Condition condition, base::Duration at_most = std::chrono::seconds(30)) {
+  bool run_until(Condition condition, base::Duration at_most = std::chrono::seconds(30),
+                 base::Duration step = std::chrono::milliseconds(10)) {
     const base::MonotonicTime end = clock_.now() + at_most;
     while (clock_.now() < end) {
       // A store that applies what it is given at once.
       for (int quiet = 0; quiet < 2; quiet = network_.deliver() ? 0 : quiet + 1) {
         for (auto& [number, member] : members_) {
           if (member->log == nullptr || member->paused) continue;
-          (void)member->log->step();
+          member->step();
           if (const Index committed = member->log->status().committed; committed != Index()) {
             member->log->on_applied(committed);  // without copying the history
           } else if (!member->listener->history().empty()) {
@@ -81,7 +87,7 @@ class NativeCluster : public testing::Test {
         }
       }
       if (condition()) return true;
-      clock_.advance(std::chrono::milliseconds(10));
+      clock_.advance(step);
     }
     return false;
   }
@@ -123,6 +129,7 @@ class NativeCluster : public testing::Test {
     }
     members_[by]->log->append(std::move(many));
     EXPECT_TRUE(run_until([&] { return members_[by]->listener->proposed(entries); }));
+    run_until([] { return false; }, std::chrono::milliseconds(200));  // it drops them at a tick
     return away;
   }
   bool equal() {
@@ -136,13 +143,13 @@ class NativeCluster : public testing::Test {
 
   ManualClock clock_;
   os::OpenSslDigests digests_;
-  os::SystemThreads threads_;
   QuietLogger logger_;
   base::Registry metrics_;
   LocalNetwork network_;
   std::map<int, std::unique_ptr<Member>> members_;
   std::vector<std::string> ends_;
   uint64_t catchup_entries_ = 100;
+  uint64_t segment_bytes_ = Life::small().segment_bytes;
   uint64_t checkpoint_bytes_ = Life::small().checkpoint_bytes;
 };
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "backends/native/database/checkpoint_pace.h"
 #include "tests/support/manual_clock.h"
 #include "tests/support/memory_file.h"
 
@@ -35,11 +36,10 @@ TEST(PacedFile, ReportsTheSlowestSync) {
   }
 }
 
-TEST(PacedFile, SyncsSmallPiecesUntilItIsUrgentOrLate) {
+TEST(PacedFile, SyncsSmallPiecesWhileItIsToldTo) {
   SlowSyncFile file;
   PacedFile paced(file, /*sync_every=*/8 << 20, {}, &file.clock);
-  bool urgent = false;
-  paced.start_slowly([&] { return urgent; });
+  paced.set_piece_bytes(128 << 10);
   const std::string data = std::string(512 << 10, 'a') + "end";
   const auto syncs_of_a_write = [&] {
     const base::MonotonicTime start = file.clock.now();
@@ -50,11 +50,23 @@ TEST(PacedFile, SyncsSmallPiecesUntilItIsUrgentOrLate) {
   std::string written;
   ASSERT_TRUE(file.read_at(0, data.size(), written).ok());
   EXPECT_TRUE(written == data);
-  urgent = true;
+  paced.set_piece_bytes(std::nullopt);
   EXPECT_EQ(syncs_of_a_write(), 0);
-  urgent = false;
-  file.clock.advance(std::chrono::seconds(2));
-  EXPECT_EQ(syncs_of_a_write(), 0);
+}
+
+TEST(CheckpointPace, IsSlowUntilItIsUrgentOrLate) {
+  const auto pace = [](PaceFacts facts) {
+    facts.file_slack_bytes = 24 << 20;
+    return choose_pace(facts);
+  };
+  EXPECT_EQ(pace({}).piece_bytes, 128u << 10);
+  EXPECT_EQ(pace({.elapsed = std::chrono::milliseconds(650)}).piece_bytes, 512u << 10);
+  for (const PaceFacts& facts :
+       {PaceFacts{.serving = false}, PaceFacts{.store_waits = true}, PaceFacts{.replacing = true},
+        PaceFacts{.disk = DiskLevel::kTight}, PaceFacts{.unsaved_bytes = 33 << 20},
+        PaceFacts{.elapsed = std::chrono::seconds(2)}}) {
+    EXPECT_EQ(pace(facts).piece_bytes, std::nullopt) << pace(facts).name;
+  }
 }
 
 }  // namespace

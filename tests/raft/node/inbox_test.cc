@@ -9,7 +9,7 @@ namespace keelson::node {
 namespace {
 
 TEST(Inbox, HeartbeatsDoNotPileUp) {
-  Inbox inbox;
+  Inbox inbox([] {});
   for (uint64_t i = 1; i <= 100'000; ++i) {
     const auto type = i % 10'000 == 1 ? core::MessageType::kAppend : core::MessageType::kHeartbeat;
     core::Message message = core::make_message(type, MemberId(1));
@@ -17,7 +17,7 @@ TEST(Inbox, HeartbeatsDoNotPileUp) {
     inbox.receive(std::move(message));
   }
   Inputs inputs;
-  ASSERT_TRUE(inbox.wait(inputs, base::Duration::zero()));
+  inbox.take(inputs);
   EXPECT_LT(inputs.messages.size(), 2000u);
   EXPECT_EQ(inputs.messages.back().commit, Index(100'000));
   EXPECT_EQ(std::ranges::count(inputs.messages, core::MessageType::kAppend, &core::Message::type),

@@ -3,8 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
 #include <span>
-#include <string>
+#include <vector>
 
 #include "raft/node/node.h"
 
@@ -15,19 +16,24 @@ struct SlowApplication final : Application, Storage {
   void on_committed(std::span<const Committed> entries) override {
     queued = entries.back().entry->index;
   }
-  void on_proposals_failed(const FailedProposals&) override {}
+  void on_proposals_failed(const FailedProposals& failed) override {
+    refused.insert(refused.end(), failed.refused.begin(), failed.refused.end());
+  }
+  bool is_awaited(ProposalId proposal) override { return !abandoned.contains(proposal); }
   void on_leadership(MemberId id, Term) override { leader = id; }
   Index applied() override { return done; }
   void on_snapshot_needed(core::Message) override {}
-  bool install(const core::Snapshot&, const core::HardState&) override { return false; }
-  void on_fatal_error(const std::string& why) override { ADD_FAILURE() << why; }
+  absl::Status install(const core::Snapshot&, const core::HardState&) override {
+    return absl::UnimplementedError("no snapshots");
+  }
+  void on_fatal_error(const absl::Status& why) override { ADD_FAILURE() << why; }
   Space reserve(size_t, uint64_t bytes) override { return bytes > room ? Space::kNotYet : space; }
   void save(Save save) override { mark = save.mark; }
   std::optional<core::SaveMark> take_saved() override {
     return stalled ? std::nullopt : std::exchange(mark, std::nullopt);
   }
   void wake_when_saved() override {}
-  bool failed() const override { return false; }
+  absl::Status failure() const override { return absl::OkStatus(); }
 
   Space space = Space::kEnough;
   uint64_t room = UINT64_MAX;  // bytes
@@ -35,6 +41,8 @@ struct SlowApplication final : Application, Storage {
   std::optional<core::SaveMark> mark;
   MemberId leader;
   Index queued, done;
+  std::set<ProposalId> abandoned;
+  std::vector<ProposalId> refused;
 };
 
 }  // namespace keelson::node

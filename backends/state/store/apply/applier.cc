@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "api/base/wake_batch.h"
@@ -67,11 +68,33 @@ void Applier::update_learner() {
 
 base::Duration Applier::run_round(std::vector<Work>& batch) {
   KEELSON_CHECK(begun_, "rounds follow the recovery");
+  end_wait_for_memory();
   if (!batch.empty() && halt_.ok()) apply_batch(batch);
   if (!halt_.ok()) [[unlikely]] {
     report_halt(batch);
     return kTick;
   }
+  return run_periodic_work();
+}
+
+base::Duration Applier::wait_for_memory() {
+  KEELSON_CHECK(halt_.ok(), "a halted store waits for nothing");
+  if (!renewals_wait_since_ && deps_.leases.renewals_need_applier())
+    renewals_wait_since_ = env_.clock.now();
+  if (KEELSON_INJECTED(env_.options.injected_deadlock == InjectedDeadlock::kEntriesWaitForMemory))
+    return kTick;
+  return run_periodic_work();
+}
+
+void Applier::end_wait_for_memory() {
+  if (!renewals_wait_since_) [[likely]]
+    return;
+  (void)deps_.progress.advance();  // what the watchdog has counted is a part of this wait
+  deps_.slot.writer().postpone_leases(env_.clock.now() - *renewals_wait_since_);
+  renewals_wait_since_.reset();
+}
+
+base::Duration Applier::run_periodic_work() {
   deps_.auth.tick();
   const bool was_ready = deps_.publisher.done();
   deps_.publisher.tick();
@@ -110,7 +133,7 @@ void Applier::tick(base::MonotonicTime now) {
   deps_.proposals.expire(now);
   deps_.barriers.expire(now);
   check_leader(now);
-  deps_.leases.expire(now);
+  if (!renewals_wait_since_) deps_.leases.expire(now);
   deps_.leases.retry_all();
   deps_.removal.expire(now);
   deps_.quota.check_alarm();
@@ -131,8 +154,9 @@ void Applier::check_leader(base::MonotonicTime now) {
 // Renewals wait for the applier, so a stall must not count against their leases.
 void Applier::note_progress() {
   const base::Duration lost = deps_.progress.advance();
-  if (lost != base::Duration(0)) [[unlikely]]
-    deps_.slot.writer().postpone_leases(lost);
+  if (lost == base::Duration(0)) [[likely]]
+    return;
+  if (!renewals_wait_since_) deps_.slot.writer().postpone_leases(lost);
 }
 
 bool Applier::run_slice() {

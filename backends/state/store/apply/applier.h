@@ -17,6 +17,7 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -80,6 +81,9 @@ class Applier {
   bool apply_now(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
   // Entries must wait until rounds without any have evicted values.
   bool needs_memory() KEELSON_APPLY_LOCKED { return halt_.ok() && deps_.eviction.must_wait(); }
+  // Such a round. Lease renewals wait behind the entries, so leases do not age until the next
+  // run_round(). Returns the time until the next round is due.
+  base::Duration wait_for_memory() KEELSON_APPLY_LOCKED;
 
   bool is_learner() const { return learner_; }  // as published; thread-safe
 
@@ -89,6 +93,8 @@ class Applier {
     model::Reply reply;
   };
 
+  base::Duration run_periodic_work() KEELSON_APPLY_LOCKED;
+  void end_wait_for_memory() KEELSON_APPLY_LOCKED;
   void apply_batch(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
   void apply(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
   void apply_bump(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;
@@ -117,6 +123,8 @@ class Applier {
   bool bumped_ ABSL_GUARDED_BY(apply_lock) = false;
   bool members_changed_ ABSL_GUARDED_BY(apply_lock) = false;
 
+  // Renewals have waited for memory since then.
+  std::optional<base::MonotonicTime> renewals_wait_since_ ABSL_GUARDED_BY(apply_lock);
   base::MonotonicTime next_tick_ ABSL_GUARDED_BY(apply_lock);
   absl::Status halt_ ABSL_GUARDED_BY(apply_lock);  // why nothing is applied any more
   bool halt_reported_ ABSL_GUARDED_BY(apply_lock) = false;

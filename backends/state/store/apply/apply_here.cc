@@ -52,8 +52,8 @@ bool ApplyLoop::apply_here(std::vector<Work>& batch) {
   {
     const base::Lock lock(mutex_);
     // Queued work comes first, and the apply thread must not starve.
-    if (locked_ || lock_wanted_ || stopping_ || !queue_.empty()) return false;
-    locked_ = true;
+    if (holder_ != Holder::kNobody || !queue_.empty()) return false;
+    holder_ = Holder::kLogThread;
   }
   bool applied = false, more = false;
   {
@@ -62,14 +62,13 @@ bool ApplyLoop::apply_here(std::vector<Work>& batch) {
     applied = applier_.can_apply_now(batch);
     if (applied) more = applier_.apply_now(batch);
   }
-  bool notify = more;
+  bool worker_waits = false;
   {
     const base::Lock lock(mutex_);
-    locked_ = false;
-    round_due_ = round_due_ || more;
-    notify = notify || lock_wanted_;
+    worker_waits = holder_ == Holder::kLogThreadBeforeWorker;
+    holder_ = worker_waits ? Holder::kWorker : Holder::kNobody;
   }
-  if (notify) changed_.notify_one();
+  if (more || worker_waits) worker_.wake();
   if (applied) batch.clear();
   return applied;
 }

@@ -21,6 +21,12 @@ struct ApplyLoop::SharedRequest {
   std::atomic<bool> claimed{false};
 };
 
+ApplyLoop::ApplyLoop(const Environment& env, EngineSlot& slot, Applier& applier)
+    : env_(env),
+      slot_(slot),
+      applier_(applier),
+      worker_(env.threads, "apply", [this] { return step(); }) {}
+
 absl::Status ApplyLoop::recovery_error() {
   const base::Lock lock(recovery_mutex_);
   return recovery_error_;
@@ -38,17 +44,17 @@ absl::Status ApplyLoop::start() {
     }
     running_ = true;
   }
-  if (!env_.options.stepped) thread_ = env_.threads.start("apply", [this] { run(); });
+  worker_.start();
   return absl::OkStatus();
 }
 
 void ApplyLoop::stop() {
-  {
-    const base::Lock lock(mutex_);
-    stopping_ = true;
-    changed_.notify_one();
-  }
-  thread_.reset();
+  worker_.stop();
+  if (!running_) return;
+  // The first finishes a batch that waited for memory, and the second takes the queue.
+  step();
+  step();
+  KEELSON_CHECK(batch_.empty(), "a stopped member does not wait for memory");
 }
 
 void ApplyLoop::enqueue(std::vector<Work>& batch) {
@@ -60,7 +66,6 @@ void ApplyLoop::enqueue(std::vector<Work>& batch) {
       return batch.clear();
     }
   }
-  bool notify = false;
   {
     const base::Lock lock(mutex_);
     if (queue_.empty()) {
@@ -68,16 +73,9 @@ void ApplyLoop::enqueue(std::vector<Work>& batch) {
     } else {
       for (Work& work : batch) queue_.push_back(std::move(work));
     }
-    notify = std::exchange(sleeping_, false);
   }
-  if (notify) changed_.notify_one();
+  worker_.wake();
   batch.clear();
-}
-
-void ApplyLoop::wake() {
-  const base::Lock lock(mutex_);
-  round_due_ = true;
-  if (std::exchange(sleeping_, false)) changed_.notify_one();
 }
 
 void ApplyLoop::expire(base::MonotonicTime now) {
@@ -98,10 +96,10 @@ void ApplyLoop::expire(base::MonotonicTime now) {
 }
 
 // Lets expire() reach the requests of a batch, which may wait for a disk that hangs.
-void ApplyLoop::share_requests(std::vector<Work>& batch) {
+void ApplyLoop::share_requests() {
   std::vector<std::shared_ptr<SharedRequest>> requests;
-  requests.reserve(batch.size());
-  for (Work& work : batch) {
+  requests.reserve(batch_.size());
+  for (Work& work : batch_) {
     if (!work.pending.done) continue;
     requests.push_back(std::make_shared<SharedRequest>(work.pending));
     work.pending.done = [request = requests.back()](model::Reply reply) {
@@ -112,75 +110,62 @@ void ApplyLoop::share_requests(std::vector<Work>& batch) {
   applying_.swap(requests);
 }
 
-// Releases the apply lock, waits up to `timeout` for work, and acquires the lock again. False once
-// the loop has stopped and the queue is empty.
-bool ApplyLoop::take_batch(std::vector<Work>& batch, base::Duration timeout) {
-  batch.clear();
-  base::Lock lock(mutex_);
-  locked_ = false;
-  if (timeout > base::Duration(0)) {
-    lock.wait_for(changed_, timeout, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-      sleeping_ = queue_.empty() && !stopping_ && !round_due_;
-      return !sleeping_;
-    });
-    sleeping_ = false;
-  }
-  lock_wanted_ = true;
-  while (locked_) lock.wait(changed_);
-  lock_wanted_ = round_due_ = false;
-  locked_ = true;
-  batch.swap(queue_);
-  return !batch.empty() || !stopping_;
-}
-
-// Runs rounds without entries until there is memory for them.
-void ApplyLoop::wait_for_memory() {
-  constexpr base::Duration kPollInterval = std::chrono::milliseconds(2);
-  std::vector<Work> none;
-  while (applier_.needs_memory()) {
-    const base::Duration pause = std::min(applier_.run_round(none), kPollInterval);
-    base::Lock lock(mutex_);
-    lock.wait_for(changed_, pause, [] { return false; });
-  }
-}
-
-// The size of a batch bounds what it adds to the cache, unless its entries copy stored values.
-base::Duration ApplyLoop::run_batch(std::vector<Work>& batch) {
-  const auto copies = [](const Work& work) { return engine::copies_values(work.pending.command); };
-  auto rest = batch.begin();
-  for (auto last = rest; (last = std::find_if(rest, batch.end(), copies)) != batch.end();) {
-    std::vector<Work> part(std::make_move_iterator(rest), std::make_move_iterator(last + 1));
-    rest = last + 1;
-    wait_for_memory();
-    applier_.run_round(part);
-  }
-  batch.erase(batch.begin(), rest);
-  if (!batch.empty()) wait_for_memory();
-  return applier_.run_round(batch);
-}
-
-void ApplyLoop::run() {
-  std::vector<Work> batch;
-  base::Duration idle{0};
-  while (take_batch(batch, idle)) {
-    share_requests(batch);
-    const ApplyScope scope(slot_);
-    idle = run_batch(batch);
-  }
-}
-
 base::Duration ApplyLoop::step() {
-  KEELSON_CHECK(env_.options.stepped, "only a store without threads is stepped");
-  std::vector<Work> batch;
-  take_batch(batch, base::Duration(0));
+  if (batch_.empty()) {
+    if (!take_batch()) return base::Worker::kWhenWoken;
+    share_requests();
+  }
   base::Duration idle{0};
   {
     const ApplyScope scope(slot_);
-    idle = applier_.run_round(batch);
+    idle = apply_batch();
   }
+  if (batch_.empty()) release_lock();
+  return idle;
+}
+
+// Acquires the apply lock, and moves the queue to batch_. False if the log's thread has the lock.
+bool ApplyLoop::take_batch() {
   const base::Lock lock(mutex_);
-  locked_ = false;
-  return queue_.empty() && !round_due_ ? idle : base::Duration(0);
+  if (holder_ == Holder::kLogThread || holder_ == Holder::kLogThreadBeforeWorker) {
+    holder_ = Holder::kLogThreadBeforeWorker;
+    return false;
+  }
+  holder_ = Holder::kWorker;
+  batch_.swap(queue_);
+  return true;
+}
+
+void ApplyLoop::release_lock() {
+  const base::Lock lock(mutex_);
+  KEELSON_CHECK(holder_ == Holder::kWorker, "the worker keeps the lock for its whole batch");
+  holder_ = Holder::kNobody;
+  // Work that arrived while the batch waited has had its wake-up already.
+  if (!queue_.empty()) worker_.wake();
+}
+
+// Leaves in batch_ what has to wait for memory, and returns when the next step is due.
+base::Duration ApplyLoop::apply_batch() {
+  // Evicting takes rounds, and so does noticing a checkpoint or a reader that has finished.
+  constexpr base::Duration kMemoryPollInterval = std::chrono::milliseconds(2);
+  const auto copies = [](const Work& work) { return engine::copies_values(work.pending.command); };
+  auto rest = batch_.begin();
+  while (rest != batch_.end()) {
+    if (applier_.needs_memory()) {
+      batch_.erase(batch_.begin(), rest);
+      return std::min(applier_.wait_for_memory(), kMemoryPollInterval);
+    }
+    // The size of a batch bounds what it adds to the cache, unless its entries copy stored values.
+    const auto last = std::find_if(rest, batch_.end(), copies);
+    if (last == batch_.end()) break;
+    std::vector<Work> part(std::make_move_iterator(rest), std::make_move_iterator(last + 1));
+    rest = last + 1;
+    applier_.run_round(part);
+  }
+  batch_.erase(batch_.begin(), rest);
+  const base::Duration idle = applier_.run_round(batch_);
+  batch_.clear();
+  return idle;
 }
 
 }  // namespace keelson::store

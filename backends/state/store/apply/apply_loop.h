@@ -1,23 +1,27 @@
-// The queue from the log to the Applier, and the thread "apply" that empties it.
+// The queue from the log to the Applier, and the worker "apply" that empties it.
 //
 // This class decides who holds the apply lock:
 //   - during recovery, the thread that replays the log;
-//   - afterwards the apply thread, or step()'s caller in a simulation;
-//   - for a small batch, the log's own thread, if the apply thread is idle and nothing is queued.
-//     That saves a wake-up on an idle store (apply_here.cc).
+//   - afterwards the worker, from taking a batch until all of it is applied;
+//   - for a small batch, the log's own thread, if the worker is idle and nothing is queued. That
+//     saves a wake-up on an idle store (apply_here.cc).
+//
+// The worker waits for two things, each between its steps:
+//   - for the lock, while the log's thread has it. That thread wakes it.
+//   - for memory, with the rest of its batch (Eviction::must_wait()). It keeps the lock, and runs
+//     rounds without entries, which evict the values that a checkpoint has saved.
 //
 // Work is applied in the order of submission. Checked: one thread at a time holds the lock (by
 // EngineSlot), and the loop starts once.
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "api/base/mutex.h"
-#include "api/base/threads.h"
+#include "api/base/worker.h"
 #include "backends/state/store/apply/applier.h"
 #include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/apply/work.h"
@@ -27,15 +31,13 @@ namespace keelson::store {
 
 class ApplyLoop {
  public:
-  ApplyLoop(const Environment& env, EngineSlot& slot, Applier& applier)
-      : env_(env), slot_(slot), applier_(applier) {}
+  ApplyLoop(const Environment& env, EngineSlot& slot, Applier& applier);
 
   // For the store's owner.
 
   absl::Status start();  // ends the recovery, or returns recovery_error()
-  // Applies what is queued, and ends the thread. REQUIRES: the log has stopped.
+  // Ends the worker, and applies what is queued. REQUIRES: the member and its log have stopped.
   void stop();
-  base::Duration step();  // see RunningStore::step()
 
   // For the log's listener, one call at a time. Both take the work out of `batch`.
 
@@ -48,19 +50,25 @@ class ApplyLoop {
   // Why the recovered state cannot be served.
   absl::Status recovery_error();
   bool running() const { return running_; }  // the recovery has ended
-  void wake();                               // see WakeApplier
-  // Fails the requests that have exceeded the request timeout, of queued entries and of the apply
-  // thread's batch. The entries stay.
+  void wake() { worker_.wake(); }            // see WakeApplier
+  // Fails the requests that have exceeded the request timeout, of queued entries and of the
+  // worker's batch. The entries stay.
   void expire(base::MonotonicTime now);
 
  private:
   struct SharedRequest;
+  enum class Holder : uint8_t {
+    kNobody,
+    kWorker,
+    kLogThread,
+    kLogThreadBeforeWorker,  // the worker waits, and is next
+  };
 
-  void share_requests(std::vector<Work>& batch);
-  bool take_batch(std::vector<Work>& batch, base::Duration timeout);
-  void wait_for_memory() KEELSON_APPLY_LOCKED;
-  base::Duration run_batch(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
-  void run();
+  base::Duration step();
+  bool take_batch();
+  void share_requests();
+  base::Duration apply_batch() KEELSON_APPLY_LOCKED;
+  void release_lock();
 
   const Environment env_;
   EngineSlot& slot_;
@@ -71,16 +79,14 @@ class ApplyLoop {
   absl::Status recovery_error_ ABSL_GUARDED_BY(recovery_mutex_);
 
   base::Mutex mutex_;
-  std::condition_variable changed_;
   std::vector<Work> queue_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<SharedRequest>> applying_ ABSL_GUARDED_BY(mutex_);
-  bool round_due_ ABSL_GUARDED_BY(mutex_) = false;
-  bool sleeping_ ABSL_GUARDED_BY(mutex_) = false;  // the apply thread needs a notification
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  // A thread holds the apply lock. It is first released when the apply thread waits for work.
-  bool locked_ ABSL_GUARDED_BY(mutex_) = true;
-  bool lock_wanted_ ABSL_GUARDED_BY(mutex_) = false;  // the apply thread waits for apply_here()
-  std::unique_ptr<base::Thread> thread_;
+  // The worker's from the start, so that apply_here() does nothing before its first step.
+  Holder holder_ ABSL_GUARDED_BY(mutex_) = Holder::kWorker;
+
+  // The worker's. Between its steps, entries are here only while they wait for memory.
+  std::vector<Work> batch_;
+  base::Worker worker_;
 };
 
 }  // namespace keelson::store

@@ -46,6 +46,9 @@ class StoreListener final : public backends::LogListener {
     deps_.proposals.fail(proposals, why);
   }
   void on_leadership(const backends::Leadership& leadership) override;
+  bool is_awaited(backends::ProposalId proposal) override {
+    return deps_.proposals.is_awaited(proposal);
+  }
   void on_install(backends::CheckpointReader& source, bool went_back) override;
   absl::Status refusal() override { return deps_.loop.recovery_error(); }
   std::unique_ptr<backends::CheckpointSource> checkpoint() override;

@@ -14,58 +14,34 @@ constexpr base::Duration kSampleInterval = std::chrono::milliseconds(250);
 constexpr base::Duration kMinStall = std::chrono::seconds(1);
 constexpr int kStuckElectionTimeouts = 3;
 
-// The samples that have found the applier at the same step.
-struct Stall {
-  uint64_t step = 0;
-  base::MonotonicTime since = {};
-  int64_t samples = 0;
-  base::Duration counted{0};   // as lost time
-  base::Duration reported{0};  // its length at the last report
-};
-
 }  // namespace
 
 void Watchdog::start() {
   KEELSON_CHECK(deps_.loop.running(), "the recovery has no deadline");
-  if (!env_.options.stepped) thread_ = env_.threads.start("apply-watch", [this] { run(); });
+  worker_.start();
 }
 
-void Watchdog::stop() {
-  {
-    const base::Lock lock(mutex_);
-    stopping_ = true;
-    changed_.notify_one();
+base::Duration Watchdog::step() {
+  const base::MonotonicTime now = env_.clock.now();
+  if (env_.options.memory_budget != nullptr) env_.options.memory_budget->expire(now);
+  sample(now);
+  return kSampleInterval;
+}
+
+void Watchdog::sample(base::MonotonicTime now) {
+  const uint64_t step = deps_.progress.steps();
+  if (step != stall_.step) {
+    stall_ = {step, now};
+    return;
   }
-  thread_.reset();
-}
-
-bool Watchdog::sleep() {
-  base::Lock lock(mutex_);
-  lock.wait_for(changed_, kSampleInterval,
-                [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; });
-  return !stopping_;
-}
-
-void Watchdog::run() {
-  const base::Duration stuck_after = kStuckElectionTimeouts * env_.options.election_timeout;
-  Stall stall;
-  while (sleep()) {
-    const uint64_t step = deps_.progress.steps();
-    const base::MonotonicTime now = env_.clock.now();
-    if (env_.options.memory_budget != nullptr) env_.options.memory_budget->expire(now);
-    if (step != stall.step) {
-      stall = {step, now};
-      continue;
-    }
-    // Bounded by the samples, because a pause of the whole process is not the applier's fault.
-    const base::Duration stalled = std::min(now - stall.since, ++stall.samples * kSampleInterval);
-    if (stalled < kMinStall) continue;
-    deps_.progress.add_lost_time(stalled - std::exchange(stall.counted, stalled));
-    expire_requests(now);
-    if (stalled - stall.reported < stuck_after) continue;
-    stall.reported = stalled;
-    report_stuck(step, stalled);
-  }
+  // Bounded by the samples, because a pause of the whole process is not the applier's fault.
+  const base::Duration stalled = std::min(now - stall_.since, ++stall_.samples * kSampleInterval);
+  if (stalled < kMinStall) return;
+  deps_.progress.add_lost_time(stalled - std::exchange(stall_.counted, stalled));
+  expire_requests(now);
+  if (stalled - stall_.reported < kStuckElectionTimeouts * env_.options.election_timeout) return;
+  stall_.reported = stalled;
+  report_stuck(step, stalled);
 }
 
 void Watchdog::expire_requests(base::MonotonicTime now) {

@@ -7,11 +7,9 @@
 // memory.
 #pragma once
 
-#include <condition_variable>
-#include <memory>
+#include <cstdint>
 
-#include "api/base/mutex.h"
-#include "api/base/threads.h"
+#include "api/base/worker.h"
 #include "backends/contract/log.h"
 #include "backends/state/store/apply/apply_loop.h"
 #include "backends/state/store/apply/apply_progress.h"
@@ -23,7 +21,7 @@
 
 namespace keelson::store {
 
-// For the store's owner. A stepped store has no watchdog.
+// For the store's owner.
 class Watchdog {
  public:
   struct Dependencies {
@@ -35,23 +33,31 @@ class Watchdog {
     Barriers& barriers;
     Leases& leases;
   };
-  Watchdog(const Environment& env, const Dependencies& deps) : env_(env), deps_(deps) {}
+  Watchdog(const Environment& env, const Dependencies& deps)
+      : env_(env), deps_(deps), worker_(env.threads, "apply-watch", [this] { return step(); }) {}
 
   void start();  // REQUIRES: the loop has started
-  void stop();
+  void stop() { worker_.stop(); }
 
  private:
-  void run();
-  bool sleep();  // false once stopped
+  // The samples that have found the applier at the same step.
+  struct Stall {
+    uint64_t step = 0;
+    base::MonotonicTime since = {};
+    int64_t samples = 0;
+    base::Duration counted{0};   // as lost time
+    base::Duration reported{0};  // its length at the last report
+  };
+
+  base::Duration step();
+  void sample(base::MonotonicTime now);
   void expire_requests(base::MonotonicTime now);
   void report_stuck(uint64_t step, base::Duration stalled);
 
   const Environment env_;
   const Dependencies deps_;
-  base::Mutex mutex_;
-  std::condition_variable changed_;
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  std::unique_ptr<base::Thread> thread_;
+  Stall stall_;
+  base::Worker worker_;
 };
 
 }  // namespace keelson::store

@@ -92,7 +92,6 @@ bool Removal::run_slice() {
     return (held && !request.deadline) || engine.compaction_finished(request.revision);
   };
   complete(waiting_.take_if(finished), model::Error::kNone);
-  deps_.gate.notify();
   if (engine.rows_removed() != removed_before) heap_compactor_.schedule(begun);
   return more || heap_compactor_.slice(begun);
 }

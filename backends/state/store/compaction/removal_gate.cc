@@ -16,22 +16,24 @@ void RemovalGate::unpin(base::MonotonicTime since) {
   }
 }
 
-void RemovalGate::yield_to_removal() {
-  constexpr base::Duration kMinWait = std::chrono::milliseconds(50);
-  const auto done = [this] { return deps_.member.stopped() || !deps_.slot.read()->removal_due(); };
-  if (env_.options.stepped || done()) return;
-  KEELSON_CHECK(!deps_.slot.holds_apply_lock(), "the apply thread does not wait for itself");
+base::MonotonicTime RemovalGate::begin_yield() {
+  constexpr base::Duration kMinYield = std::chrono::milliseconds(50);
+  if (!deps_.slot.read()->removal_due()) return {};
   deps_.wake();
-  base::Lock lock(mutex_);
-  ++yielding_;
-  lock.wait_for(changed_, std::max(kMinWait, priority_left()), done);
-  --yielding_;
+  return env_.clock.now() + std::max(kMinYield, priority_left());
 }
 
-void RemovalGate::notify() {
-  if (yielding_ == 0) return;
-  const base::Lock lock(mutex_);
-  changed_.notify_all();
+base::Duration RemovalGate::yield_pause(base::MonotonicTime until) const {
+  constexpr base::Duration kPollInterval = std::chrono::milliseconds(2);
+  if (env_.clock.now() >= until || deps_.member.stopped()) return base::Duration::zero();
+  return deps_.slot.read()->removal_due() ? kPollInterval : base::Duration::zero();
+}
+
+void RemovalGate::yield_to_removal() {
+  KEELSON_CHECK(!deps_.slot.holds_apply_lock(), "the apply thread does not wait for itself");
+  const base::MonotonicTime until = begin_yield();
+  for (base::Duration pause; (pause = yield_pause(until)) > base::Duration::zero();)
+    env_.threads.sleep(pause);
 }
 
 }  // namespace keelson::store

@@ -9,10 +9,8 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 
 #include "api/base/clock.h"
-#include "api/base/mutex.h"
 #include "backends/state/store/apply/engine_slot.h"
 #include "backends/state/store/environment.h"
 #include "backends/state/store/interfaces.h"
@@ -47,10 +45,13 @@ class RemovalGate {
   bool removal_has_priority() const {
     return priority_left() > base::Duration(0) && deps_.slot.read()->removal_due();
   }
-  // Blocks until nothing is left to remove, removal's priority ends, or the member stops.
+  // Gives removal a turn, and returns when that ends at the latest.
+  base::MonotonicTime begin_yield();
+  // How long to pause before asking again. Zero once nothing is left to remove, `until` has passed,
+  // or the member stops.
+  base::Duration yield_pause(base::MonotonicTime until) const;
+  // Both, for a thread that a client paces anyway. It blocks.
   void yield_to_removal();
-  // Call it after a slice of removal, and after the stop. One atomic load while no thread yields.
-  void notify();
   // What the open snapshots keep in memory.
   HeldMemory& held_memory() { return held_memory_; }
 
@@ -62,9 +63,6 @@ class RemovalGate {
   const Dependencies deps_;
   HeldMemory held_memory_;
   std::atomic<base::MonotonicTime> priority_until_{};
-  base::Mutex mutex_;
-  std::condition_variable changed_;
-  std::atomic<int> yielding_{0};
 };
 
 }  // namespace keelson::store

@@ -76,12 +76,34 @@ void Leases::forward(const model::Member& leader, Call call) {
 // A paused or partitioned leader may have been replaced, and a follower may have acknowledged a
 // grant or revoke that the leader has not applied yet. The barrier rules out both.
 void Leases::confirm_leadership(Call call) {
+  if (call.request.renew) begin_confirming(call.request.id);
   deps_.barrier.wait([this, call = std::move(call)](model::Error error) mutable {
+    if (call.request.renew) end_confirming(call.request.id);
     if (retryable(error)) return retry_later(std::move(call));
     if (error != model::Error::kNone) return fail(std::move(call), error);
     call.confirmed = true;
     route(std::move(call));
   });
+}
+
+// Moving a deadline needs no confirmation; only telling the client does.
+void Leases::begin_confirming(LeaseId id) {
+  (void)deps_.slot.read()->renew_lease(id, env_.clock.now());
+  const base::Lock lock(confirming_mutex_);
+  confirming_.insert(id);
+}
+
+void Leases::end_confirming(LeaseId id) {
+  const base::Lock lock(confirming_mutex_);
+  confirming_.erase(confirming_.find(id));
+}
+
+// A client sends its next renewal only after the response, which may take longer than its TTL.
+void Leases::extend_confirming(base::MonotonicTime now) {
+  base::Lock lock(confirming_mutex_);
+  const std::vector<LeaseId> waiting(confirming_.begin(), confirming_.end());
+  lock.unlock();
+  for (const LeaseId id : waiting) (void)deps_.slot.read()->renew_lease(id, now);
 }
 
 // Queues the call for the next retry_all(), or fails it if the request timeout has passed.
@@ -145,7 +167,7 @@ model::LeaseReply Leases::read(const LeaseQuestion& request) {
   int64_t bytes = 0;
   for (const std::string& key : reply.lease.keys) bytes += std::ssize(key);
   base::MemoryBudget* budget = env_.options.memory_budget.get();
-  if (budget == nullptr || bytes <= engine::CacheOptions().unreserved_bytes) return reply;
+  if (budget == nullptr || bytes <= env_.options.unreserved_bytes) return reply;
   reply.memory = budget->try_reserve(bytes);
   if (reply.memory != nullptr) return reply;
   return {
@@ -246,6 +268,7 @@ base::Duration Leases::backoff() const {
 void Leases::expire(base::MonotonicTime now) {
   const LeaderState state = deps_.log_state.leader();
   if (!state.is_leader || !state.settled()) return;
+  extend_confirming(now);
   // On a shared database, a checkpoint could overwrite another instance's more recent renewal.
   if (!deps_.member.leaderless()) checkpoints_.tick(now, state.term);
   const base::Duration delay = backoff();

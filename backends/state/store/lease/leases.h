@@ -5,11 +5,17 @@
 // read barrier. A call that finds no leader is retried until the request timeout. On a shared
 // database, renewals go through the log instead, and any instance may propose an expiry.
 //
+// A renewal counts from its arrival at the leader: its lease does not expire while it waits for the
+// barrier, however slow the quorum or the applier is.
+//
 // Checked: a member uses its deadlines only when it leads and has applied that leadership.
 #pragma once
 
+#include <unordered_set>
+
 #include "api/base/clock.h"
 #include "api/base/done.h"
+#include "api/base/mutex.h"
 #include "api/model/store.h"
 #include "backends/contract/log.h"
 #include "backends/state/engine/engine.h"
@@ -49,6 +55,10 @@ class Leases {
   // How long this instance of a shared database leaves periodic work to those with lower IDs, so
   // that not all of them propose it. Correctness does not depend on it.
   base::Duration backoff() const;
+  // Whether a renewal is served only once earlier entries are applied.
+  bool renewals_need_applier() const {
+    return deps_.member.leaderless() || !deps_.log.sole_writer();
+  }
 
   // Gives every lease its full TTL, because this member has become the leader.
   void reset_deadlines(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
@@ -73,6 +83,9 @@ class Leases {
   void route(Call call);
   void forward(const model::Member& leader, Call call);
   void confirm_leadership(Call call);
+  void begin_confirming(LeaseId id);
+  void end_confirming(LeaseId id);
+  void extend_confirming(base::MonotonicTime now);
   void retry_later(Call call);
   void retry_now(LeaseId id);
   void serve(Call call);
@@ -87,6 +100,9 @@ class Leases {
   const Environment env_;
   const Dependencies deps_;
   WaitList<Call> waiting_;  // for a leader, for a retry, or for the revoke of their expired lease
+  base::Mutex confirming_mutex_;
+  // The leases of the renewals that wait for their barrier.
+  std::unordered_multiset<LeaseId> confirming_ ABSL_GUARDED_BY(confirming_mutex_);
   LeaseCheckpoints checkpoints_;
   Term last_empty_entry_ ABSL_GUARDED_BY(apply_lock);
 };

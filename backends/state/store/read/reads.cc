@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/model/plain_list.h"
 #include "backends/state/store/read/read_queue.h"
 
@@ -146,9 +147,8 @@ Reads::Reads(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
       timer_(env.clock, env.registry),
-      key_readers_(env.make_executor({"disk-get", kKeyReaders, kMaxQueuedReads, false, deps.wake})),
-      range_readers_(
-          env.make_executor({"disk-list", kRangeReaders, kMaxQueuedReads, false, deps.wake})),
+      key_readers_(env.make_executor({"disk-get", kKeyReaders, kMaxQueuedReads, deps.wake})),
+      range_readers_(env.make_executor({"disk-list", kRangeReaders, kMaxQueuedReads, deps.wake})),
       history_readers_(env.make_executor({"disk-watch", kHistoryReaders, kMaxQueuedReads})) {}
 
 void Reads::stop() {
@@ -253,7 +253,8 @@ void Reads::reserve(int64_t bytes,
   if (bytes > budget.capacity()) return std::move(then)(nullptr, model::Error::kWriteExceedsMemory);
   if (base::Reservation memory = budget.try_reserve(bytes, priority))
     return std::move(then)(std::move(memory), model::Error::kNone);
-  if (env_.options.stepped) return std::move(then)(nullptr, model::Error::kMemoryBusy);
+  if (KEELSON_INJECTED(env_.options.injected_deadlock == InjectedDeadlock::kRequestWaitsForMemory))
+    return;
   // The callback may run wherever a response is freed, even under another component's lock.
   auto hand_over = [this, then = std::move(then)](base::Reservation memory) mutable {
     post_read(key_readers_,

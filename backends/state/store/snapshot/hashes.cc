@@ -1,8 +1,10 @@
 #include "backends/state/store/snapshot/hashes.h"
 
+#include <chrono>
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
 #include "api/model/job_error.h"
 
@@ -14,7 +16,19 @@ constexpr size_t kMaxQueuedHashes = 1000;
 }  // namespace
 
 Hashes::Hashes(const Environment& env, const Dependencies& deps)
-    : env_(env), deps_(deps), executor_(env.make_executor({"store-slow", 1, kMaxQueuedHashes})) {}
+    : env_(env),
+      deps_(deps),
+      executor_(env.make_executor({.name = "store-slow",
+                                   .max_queued = kMaxQueuedHashes,
+                                   .hold_back = [this] { return yield_pause(); }})) {}
+
+// Hashes that follow each other without a gap would starve the removal of compacted rows.
+base::Duration Hashes::yield_pause() const {
+  if (KEELSON_INJECTED(env_.options.injected_deadlock == InjectedDeadlock::kHashWaitsForRemoval) &&
+      yield_until_.load() != base::MonotonicTime())
+    return std::chrono::seconds(1);
+  return deps_.gate.yield_pause(yield_until_);
+}
 
 void Hashes::post(std::function<model::HashReply(engine::Engine&)> compute,
                   base::Histogram& seconds, base::Done<model::HashReply> done) {
@@ -32,7 +46,7 @@ void Hashes::post(std::function<model::HashReply(engine::Engine&)> compute,
       seconds.observe(base::seconds(env_.clock.now() - start));
       std::move(done)(reply);
     }
-    deps_.gate.yield_to_removal();
+    yield_until_ = deps_.gate.begin_yield();
   };
   if (!started_) return job(base::JobStatus::kRun);
   executor_.post(std::move(job));

@@ -37,11 +37,13 @@ class Hashes {
  private:
   void post(std::function<model::HashReply(engine::Engine&)> compute, base::Histogram& seconds,
             base::Done<model::HashReply> done);
+  base::Duration yield_pause() const;
 
   const Environment env_;
   const Dependencies deps_;
   std::atomic<bool> hashing_compaction_{false};
   std::atomic<bool> started_{false};
+  std::atomic<base::MonotonicTime> yield_until_{};  // see RemovalGate::begin_yield()
   base::Executor executor_;
 };
 

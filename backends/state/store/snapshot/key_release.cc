@@ -1,14 +1,13 @@
 #include "backends/state/store/snapshot/key_release.h"
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
-#include "api/base/mutex.h"
+#include "api/base/injected_bug.h"
 
 namespace keelson::store {
 namespace {
@@ -44,7 +43,7 @@ class RowsWithoutKeys final : public backends::CheckpointReader {
 }  // namespace
 
 bool should_release_keys(const StoreOptions& options, const engine::Engine& state) {
-  if (options.stepped || state.live_row_bytes() == 0) return false;
+  if (state.live_row_bytes() == 0) return false;
   return state.resident_bytes() > kSmallStateBytes || memory_is_short(options, state);
 }
 
@@ -66,12 +65,15 @@ void free_when_unused(const Environment& env, const LocalMember& member,
                       std::shared_ptr<engine::Engine> state) {
   base::Duration left = std::chrono::seconds(memory_is_short(env.options, *state) ? 30 : 1);
   // Users only drop their reference, so there is no signal to wait for.
-  base::Mutex mutex;
-  std::condition_variable never;
-  base::Lock lock(mutex);
-  const auto done = [&] { return state.use_count() == 1 || member.stopped(); };
   for (; left > base::Duration(0); left -= kPollInterval) {
-    if (lock.wait_for(never, kPollInterval, done)) return;
+    const bool unused = state.use_count() == 1;
+    if (KEELSON_INJECTED(env.options.injected_deadlock ==
+                         InjectedDeadlock::kInstallWaitsForReaders)) {
+      left += kPollInterval;
+    } else if (unused || member.stopped()) {
+      return;
+    }
+    env.threads.sleep(kPollInterval);
   }
   KEELSON_LOG(env.logger, kWarn,
               "the previous state is still being read; loading the new state beside it",

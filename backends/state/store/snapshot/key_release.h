@@ -14,8 +14,7 @@
 
 namespace keelson::store {
 
-// False for a state so small that it may keep serving reads during the load, and in stepped mode,
-// where nothing can wait for the release. Thread-safe.
+// False for a state so small that it may keep serving reads during the load. Thread-safe.
 bool should_release_keys(const StoreOptions& options, const engine::Engine& state);
 
 // Replaces the current state with its placeholder. If memory is short, also ends the range streams

@@ -47,25 +47,22 @@ bool Eviction::waits_for_reader() {
   const int64_t retired = engine.retired_bytes();
   const int64_t state = engine.resident_bytes() + retired;
   return limit != 0 && retired > limit / 32 && (state > limit || crowds_responses(state)) &&
-         engine.values() != nullptr && !deps_.member.stopped() && !env_.options.stepped;
+         engine.values() != nullptr && !deps_.member.stopped();
 }
 
 bool Eviction::cache_is_full() {
-  // Beyond the cache's own limit, for the writes that arrive while a checkpoint is being saved.
-  constexpr int64_t kMinUnsavedBytes = int64_t{64} << 20;
   const int64_t limit = env_.options.memory_limit_bytes, cache = env_.options.value_cache_bytes;
   const engine::Engine& engine = deps_.slot.writer();
   const int64_t cached = engine.cached_bytes();
   const int64_t state = engine.resident_bytes();
   const bool over_limit =
       limit != 0 && cached > limit / 32 && (state > limit || crowds_responses(state));
-  const bool over_cache = cache != 0 && cached > cache + std::max(cache / 2, kMinUnsavedBytes);
+  const bool over_cache =
+      cache != 0 && cached > cache + std::max(cache / 2, env_.options.min_unsaved_bytes);
   if (!over_limit && !over_cache) [[likely]]
     return false;
   // No checkpoint is saved while a snapshot waits after these entries.
-  if (deps_.member.stopped() || env_.options.stepped || deps_.log_state.installs().pending()) {
-    return false;
-  }
+  if (deps_.member.stopped() || deps_.log_state.installs().pending()) return false;
   const backends::ValueStore* values = engine.values();
   if (values == nullptr || values->failing()) return false;
   return evicting_ || values->stored_through() < engine.revision();

@@ -13,6 +13,7 @@ std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backend
       .value_bytes = options.value_cache_bytes,
       .budget = options.memory_budget,
       .min_bytes = options.min_cache_bytes(),
+      .unreserved_bytes = options.unreserved_bytes,
       .on_unreadable = [&unreadable, values](const absl::Status& error) {
         unreadable.report(*values, error);
       }};

@@ -27,6 +27,14 @@ std::optional<Pending> PendingTable::take(backends::ProposalId id) {
   return out;
 }
 
+bool PendingTable::is_awaited(backends::ProposalId id) const {
+  const base::Lock lock(mutex_);
+  if (id < first_ || id - first_ >= slots_.size()) return false;
+  const std::optional<Pending>& entry = slots_[id - first_];
+  if (!entry) return false;
+  return entry->command.requester == nullptr || !entry->command.requester->cancelled();
+}
+
 void PendingTable::drop_front() {
   while (!slots_.empty() && !slots_.front()) {
     slots_.pop_front();

@@ -59,6 +59,8 @@ class PendingTable {
   std::vector<Pending> expire(base::MonotonicTime limit);
   std::vector<Pending> take_all();
   size_t size() const;
+  // Whether the entry is in the table, and its client has not given up.
+  bool is_awaited(backends::ProposalId id) const;
 
  private:
   std::optional<Pending> take(backends::ProposalId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -41,6 +41,7 @@ class Proposals final : public Proposer {
 
   // For the log's listener.
   void on_log_progress() { ++progress_; }
+  bool is_awaited(backends::ProposalId proposal) const { return pending_.is_awaited(proposal); }
   PendingTable::Taker taker() { return pending_.taker(); }
   void fail(std::span<const backends::ProposalId> proposals, backends::AppendFailure why);
 

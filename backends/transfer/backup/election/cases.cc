@@ -4,9 +4,9 @@ namespace keelson::backup::election {
 
 namespace {
 
-using backends::find_case;
-using backends::otherwise;
-using backends::select_case;
+using base::find_case;
+using base::otherwise;
+using base::select_case;
 using enum Verdict;
 
 // An earlier state has replaced the store's. Nothing else in the observation is valid.

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "backends/contract/case_table.h"
+#include "api/base/case_table.h"
 #include "backends/transfer/backup/election/conditions.h"
 
 namespace keelson::backup::election {
@@ -48,7 +48,7 @@ enum class Verdict : uint8_t {
   kAbandonAtStop,
 };
 
-using Case = backends::Case<Situation, Verdict>;
+using Case = base::Case<Situation, Verdict>;
 
 // The row that decides.
 const Case& choose_case(const Situation& now);

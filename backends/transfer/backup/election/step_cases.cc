@@ -1,7 +1,7 @@
 #include "backends/transfer/backup/election/step_cases.h"
 
+#include "api/base/case_table.h"
 #include "api/base/check.h"
-#include "backends/contract/case_table.h"
 
 namespace keelson::backup::election {
 
@@ -44,14 +44,14 @@ bool holds_timeline(const StepSituation& step) {
   return std::holds_alternative<Writing>(step.memory.state);
 }
 
-constexpr backends::Case<StepSituation, StepStart> kStartCases[] = {
+constexpr base::Case<StepSituation, StepStart> kStartCases[] = {
     // A destination that is down must not delay the exit of a member that has nothing to write.
     {"idle standby stops", {is_last_step, on_timeline, is_standby, all_archived}, StepStart::kSkip},
     // Anything else depends on what the destination holds.
-    {"step", {backends::otherwise}, StepStart::kRun},
+    {"step", {base::otherwise}, StepStart::kRun},
 };
 
-constexpr backends::Case<StepSituation, StepEnd> kEndCases[] = {
+constexpr base::Case<StepSituation, StepEnd> kEndCases[] = {
     // The warnings are a file of the timeline, which any member or the operator may change.
     {"running on a timeline", {keeps_running, on_timeline}, StepEnd::kRefreshWarnings},
     // A later step finds or starts one.
@@ -65,17 +65,17 @@ constexpr backends::Case<StepSituation, StepEnd> kEndCases[] = {
     // The next writer then need not wait for the head to stand still.
     {"writer stops", {holds_timeline}, StepEnd::kRelease},
     // The head is not this member's to change.
-    {"other member stops", {backends::otherwise}, StepEnd::kNothing},
+    {"other member stops", {base::otherwise}, StepEnd::kNothing},
 };
 
 }  // namespace
 
 StepStart choose_start(const StepSituation& step) {
-  return backends::select_case(kStartCases, step).outcome;
+  return base::select_case(kStartCases, step).outcome;
 }
 
 StepEnd choose_end(const StepSituation& step) {
-  return backends::select_case(kEndCases, step).outcome;
+  return base::select_case(kEndCases, step).outcome;
 }
 
 }  // namespace keelson::backup::election

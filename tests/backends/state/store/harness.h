@@ -19,6 +19,7 @@
 #include "shim/os/system.h"
 #include "tests/support/eventually.h"
 #include "tests/support/manual_clock.h"
+#include "tests/support/manual_threads.h"
 #include "tests/support/quiet_logger.h"
 #include "tests/support/status.h"
 
@@ -167,8 +168,12 @@ inline const StoreOptions& plain_options() {
 
 class Harness {
  public:
-  explicit Harness(backends::Log& log, StoreOptions options = plain_options())
-      : running(make_store(std::move(options), {log, clock, threads, logger, metrics})) {
+  enum class Workers : uint8_t { kOnThreads, kManual };
+
+  explicit Harness(backends::Log& log, StoreOptions options = plain_options(),
+                   Workers workers = Workers::kOnThreads)
+      : running(
+            make_store(std::move(options), {log, clock, threads_for(workers), logger, metrics})) {
     running->set_event_sink(&sink);
   }
   ~Harness() { running->stop(); }
@@ -227,10 +232,17 @@ class Harness {
 
   tests::ManualClock clock;
   os::SystemThreads threads;
+  tests::ManualThreads manual_threads{clock};
   tests::QuietLogger logger;
   base::Registry metrics;
   RecordingSink sink;
   std::unique_ptr<RunningStore> running;
+
+ private:
+  base::Threads& threads_for(Workers workers) {
+    if (workers == Workers::kManual) return manual_threads;
+    return threads;
+  }
 };
 
 }  // namespace keelson::store

@@ -14,16 +14,16 @@ using std::chrono::seconds;
 
 constexpr LeaseId kLease = 77;
 
-StoreOptions stepped(seconds checkpoint_interval) {
+StoreOptions with_checkpoints(seconds checkpoint_interval) {
   StoreOptions options = plain_options();
-  options.stepped = true;
   options.members.lease_checkpoint_interval = checkpoint_interval;
   return options;
 }
 
 class LeaseFailover : public ::testing::Test {
  protected:
-  explicit LeaseFailover(seconds interval = seconds(0)) : harness_(log_, stepped(interval)) {}
+  explicit LeaseFailover(seconds interval = seconds(0))
+      : harness_(log_, with_checkpoints(interval), Harness::Workers::kManual) {}
   void SetUp() override {
     ASSERT_OK(harness_.running->start());
     settle();
@@ -31,7 +31,7 @@ class LeaseFailover : public ::testing::Test {
     settle();
   }
   void settle() {
-    for (harness_.running->step(); log_.busy(); harness_.running->step()) {
+    for (harness_.manual_threads.settle(); log_.busy(); harness_.manual_threads.settle()) {
       log_.commit_queue();
       log_.pass_barriers();
     }
@@ -39,7 +39,7 @@ class LeaseFailover : public ::testing::Test {
   // Proposals that become due stay uncommitted.
   void advance(seconds time) {
     harness_.clock.advance(time);
-    harness_.running->step();
+    harness_.manual_threads.settle();
   }
   Awaited<model::LeaseReply> keep_alive() {
     Awaited<model::LeaseReply> reply;

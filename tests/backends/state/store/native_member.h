@@ -32,7 +32,8 @@ class NativeMember {
   explicit NativeMember(tests::SimDisk& disk, uint64_t slack_bytes = 256 << 10)
       : NativeMember(disk, slack_bytes, Setup()) {}
   NativeMember(tests::SimDisk& disk, uint64_t slack_bytes, const Setup& setup)
-      : clock_(setup.clock != nullptr ? *setup.clock : own_clock_),
+      : budget_(setup.budget),
+        clock_(setup.clock != nullptr ? *setup.clock : own_clock_),
         log_(log_options(slack_bytes, setup), log_parts(disk, setup)),
         store_(make_store(store_options(setup), {log_, clock_, threads_, logger_, metrics_})) {}
   ~NativeMember() { store_->stop(); }
@@ -50,14 +51,22 @@ class NativeMember {
     return std::stod(text.substr(text.find("\n" + name + " ") + name.size() + 2));
   }
 
+  // Also lets the short pauses of checkpoints pass.
   void settle() {
-    for (int idle = 0; idle < 8; step_store()) idle += log_.step() != clock_.now();
-  }
-  void step_store() {
-    while (store_->step() == base::Duration(0)) {
+    const auto is_checkpointer = [](const std::string& name) { return name == "checkpoint"; };
+    for (int pauses = 0; pauses < 200; ++pauses) {
+      threads_.settle();
+      const std::optional<base::MonotonicTime> next = threads_.next_due(is_checkpointer);
+      if (!next || *next - clock_.now() > std::chrono::milliseconds(20)) return;
+      clock_.advance(*next - clock_.now());
     }
   }
+  tests::ManualClock& clock() { return clock_; }
+  tests::ManualThreads& threads() { return threads_; }
+  // The age of a write counts from the checkpointer's next look.
   void pass(base::Duration time) {
+    clock_.advance(native::Planner::kInterval);
+    settle();
     clock_.advance(time);
     settle();
   }
@@ -66,6 +75,7 @@ class NativeMember {
     Awaited<model::Reply> reply;
     store().propose(std::move(command), reply.done());
     settle();
+    wait_for_memory(reply);
     return reply.ready() ? std::optional(reply.get()) : std::nullopt;
   }
   model::Error defragment() {
@@ -81,10 +91,18 @@ class NativeMember {
     request.serializable = true;
     Awaited<model::Reply> reply;
     store().range(request, reply.done());
+    while (threads_.step_if([](const std::string& name) { return name.starts_with("disk-"); })) {
+    }
+    wait_for_memory(reply);
     return reply.get();
   }
 
  private:
+  // Lets time pass until the request's wait has timed out.
+  void wait_for_memory(const Awaited<model::Reply>& reply) {
+    while (!reply.ready() && budget_ != nullptr && budget_->has_waiters())
+      pass(std::chrono::seconds(1));
+  }
   static std::string url(int number) { return "http://m" + std::to_string(number) + ":2380"; }
   native::NativeParts log_parts(tests::SimDisk& disk, const Setup& setup) {
     native::NativeParts parts{disk, digests_, clock_, threads_, logger_, metrics_};
@@ -108,7 +126,6 @@ class NativeMember {
     options.max_wals = setup.keeps_whole_wal ? 0 : 1;
     options.file_slack_bytes = slack_bytes;
     options.min_evicted_value_bytes = 1;
-    options.stepped = true;
     options.fatal = [this](const std::string& why) { fatal_ = why; };
     return options;
   }
@@ -116,16 +133,16 @@ class NativeMember {
     StoreOptions options = plain_options();
     options.value_cache_bytes = 1;
     options.memory_budget = setup.budget;
-    options.stepped = true;
     options.fatal = [this](const std::string& why) { fatal_ = why; };
     return options;
   }
 
+  const std::shared_ptr<base::MemoryBudget> budget_;
   std::string fatal_;
   os::OpenSslDigests digests_;
-  os::SystemThreads threads_;
   tests::ManualClock own_clock_;
   tests::ManualClock& clock_;
+  tests::ManualThreads threads_{clock_};
   tests::QuietLogger logger_;
   base::Registry metrics_;
   native::NativeLog log_;

@@ -195,7 +195,8 @@ TEST_F(PageReuse, CheckpointsGoOnDuringARewrite) {
     const std::string key = "k" + std::to_string(writes);
     values[key] = "during the rewrite " + std::to_string(writes) + ".";
     member->store().propose(put_command(key, values[key]), [](const model::Reply&) {});
-    for (int step = 0; step < 2; ++step) member->log().step(), member->step_store();
+    member->clock().advance(std::chrono::milliseconds(40));  // between requested checkpoints
+    for (int step = 0; step < 3; ++step) member->threads().step_each();
     if (writes == 10) {
       EXPECT_NE(file().find("during the rewrite 8."), std::string::npos);
     }

@@ -55,8 +55,7 @@ class Trio {
       do {
         for (const auto& member : members) {
           if (member == nullptr) continue;
-          member->log().step();
-          member->step_store();
+          member->threads().settle();
         }
       } while (network.deliver());
       if (condition()) return true;

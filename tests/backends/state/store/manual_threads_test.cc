@@ -17,14 +17,6 @@ using model::Error;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-class NoThreads final : public base::Threads {
- public:
-  std::unique_ptr<base::Thread> start(std::string name, std::function<void()>) override {
-    ADD_FAILURE() << "a thread was started: " << name;
-    return nullptr;
-  }
-};
-
 // Everything that a client or a watcher is told, in order.
 class Life {
  public:
@@ -37,11 +29,7 @@ class Life {
   ~Life() { running_->stop(); }
 
   // Does all that is due now.
-  void step() {
-    for (int rounds = 0; running_->step() == base::Duration(0); ++rounds) {
-      ASSERT_LT(rounds, 10'000) << "it comes to no rest";
-    }
-  }
+  void step() { threads_.settle(); }
   void pass(base::Duration time) {
     clock_.advance(time);
     step();
@@ -57,6 +45,7 @@ class Life {
     running_->store().hash_kv(0, [&](model::HashReply reply) {
       out = std::string(model::text_of(reply.error)) + std::to_string(reply.hash);
     });
+    while (step(), out == "no answer") clock_.advance(milliseconds(10));
     return out;
   }
   std::vector<std::string> told() {
@@ -70,18 +59,13 @@ class Life {
 
  private:
   tests::ManualClock clock_;
-  NoThreads threads_;
+  tests::ManualThreads threads_{clock_};
   tests::QuietLogger logger_;
   base::Registry metrics_;
   RecordingSink sink_;
   memory::MemoryLog log_{{.peer_urls = {"http://127.0.0.1:2380"}, .commit_inline = true}, threads_};
-  std::unique_ptr<RunningStore> running_ = make_store(
-      [] {
-        StoreOptions options = plain_options();
-        options.stepped = true;
-        return options;
-      }(),
-      {log_, clock_, threads_, logger_, metrics_});
+  std::unique_ptr<RunningStore> running_ =
+      make_store(plain_options(), {log_, clock_, threads_, logger_, metrics_});
   std::vector<std::string> told_;
 };
 

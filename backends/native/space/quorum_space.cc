@@ -1,4 +1,4 @@
-#include "backends/native/replication/quorum_space.h"
+#include "backends/native/space/quorum_space.h"
 
 #include <algorithm>
 #include <chrono>

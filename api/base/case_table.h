@@ -13,7 +13,7 @@
 
 #include "api/base/check.h"
 
-namespace keelson::backends {
+namespace keelson::base {
 
 template <typename Facts, typename Outcome>
 struct Case {
@@ -55,4 +55,4 @@ const Case<Facts, Outcome>& select_case(const Case<Facts, Outcome> (&table)[kRow
   return *row;
 }
 
-}  // namespace keelson::backends
+}  // namespace keelson::base
