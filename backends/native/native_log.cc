@@ -104,7 +104,7 @@ backends::LogStatus NativeLog::status() {
   const RaftStatus raft = log_thread_.status();
   backends::LogStatus out;
   out.last = raft.last;
-  out.committed = raft.commit;
+  out.committed = raft.delivered;
   out.term = raft.term;
   out.leader = raft.leader;
   out.disk_full = raft.disk_full;

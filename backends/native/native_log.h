@@ -56,6 +56,7 @@ class NativeLog final : public backends::Log,
   void view_members(base::Done<backends::MembersView> done) override;
 
   backends::Storage& storage() override { return *this; }
+  // Its contract allows only the thread that installs states to call it.
   std::shared_ptr<backends::ValueStore> values() override { return databases_.get()->values; }
   void report_damage(const backends::ValueStore& values) override;
   backends::Damage damage() const override;

@@ -132,6 +132,40 @@ func TestALeaderStaysWhenAFollowerIsDown(t *testing.T) {
 	})
 }
 
+// The leader handed over to a follower that nobody could vote for, and the cluster had no leader until the stall ended.
+func TestAStalledLeaderStaysBetweenPartedFollowers(t *testing.T) {
+	t.Parallel()
+	f, leader := newSteadyFleet(t, onlyKeelson)
+	f.keepsLeading(leader, func() {
+		f.part(f.members[1], f.members[2])
+		f.delaySyncs(stall, leader)
+		f.servePast(diskHandoverDelay+electionTimeout, leader)
+		leader.HealDisk()
+	})
+}
+
+// The follower proposed the delete again, and so undid what its client wrote next.
+func TestAnAbandonedWriteIsNotProposedAgain(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 3)
+	leader := f.leader()
+	follower := f.others(leader)[0]
+	f.put("key", "value")
+	term := f.term(follower)
+	leader.Signal(syscall.SIGSTOP)
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	_, err := follower.client.Delete(ctx, "key")
+	leader.Kill()
+	harness.Await(t, "an election", func() bool { return f.term(follower) > term })
+	f.serve(follower)
+	get := harness.MustValue(follower.client.Get(t.Context(), "key"))(t)
+	// A paused test may find the next leader before it asks.
+	if err != nil && get.Count != 1 {
+		t.Errorf("the delete failed with %v, and was applied later", err)
+	}
+}
+
 func TestForwardedWritesSucceedExactlyOnce(t *testing.T) {
 	t.Parallel()
 	for name, depose := range map[string]func(f *fleet, leader *member){

@@ -227,8 +227,9 @@ void Node::notify_failed_proposals() {
 bool Node::serves_reads() const {
   KEELSON_CHECK(leads(), "only a leader confirms reads");
   if (leader_mode() == LeaderMode::kSilent) return false;
-  const bool has_earlier_terms = raft_.log().term(raft_.applied_index()) == raft_.term();
-  if (!has_earlier_terms) return false;
+  // Its own first entry follows all that earlier leaders have committed.
+  const bool has_delivered_own_entry = raft_.log().term(raft_.applied_index()) == raft_.term();
+  if (!has_delivered_own_entry) return false;
   const base::Duration held_up_for = now_ - held_up_since_.value_or(now_);
   return held_up_for < options_.election_timeout();
 }

@@ -12,7 +12,8 @@
 // members and fails its requests. A sole voter has no successor, so it only rejects writes.
 //
 // This member's proposals reach Raft in the order of their arrival, also after a leader has lost
-// some of them. One that has waited is not proposed if its client has given up.
+// some of them. One that was lost, or has waited for a tick, is not proposed if its client has
+// given up.
 #pragma once
 
 #include <chrono>
@@ -97,7 +98,7 @@ enum class TransferResult : uint8_t { kDone, kNotLeader, kNotVoter, kTimeout };
 enum class LeaderMode : uint8_t {
   kServing,
   kDraining,  // proposals wait, so that a successor can catch up
-  kSilent,    // it also sends nothing and does not tick, so that its followers campaign
+  kSilent,    // it also stops ticks, heartbeats and appends, so that its followers campaign
 };
 
 // Use from one thread at a time.

@@ -163,7 +163,12 @@ base::Duration Checkpointer::work() {
     }
     const Outcome outcome = continue_step().outcome;
     if (outcome == Outcome::kWaitsForWal) return base::Worker::kWhenWoken;
-    if (outcome == Outcome::kPauses) return kCheckpointPause;
+    if (outcome == Outcome::kPauses) {
+      const core::InjectedBug bug = parts_.options.injected_bug;
+      if (KEELSON_INJECTED(bug == core::InjectedBug::kCheckpointPausesForEver))
+        return base::Worker::kWhenWoken;
+      return kCheckpointPause;
+    }
     if (outcome == Outcome::kMore || planner_.saves_next()) round_->more = true;
   }
   const bool more = round_->more;
@@ -246,10 +251,6 @@ StepResult Checkpointer::perform(const CurrentStep& step) {
 
 StepResult Checkpointer::append(const CurrentStep& step) {
   const std::optional<uint64_t> piece = piece_bytes(step);
-  if (KEELSON_INJECTED(parts_.options.injected_bug ==
-                       core::InjectedBug::kCheckpointPausesForEver)) {
-    if (piece) return {Outcome::kPauses};
-  }
   wal::SnapshotRecord saved;
   wal::SnapshotRecord* record = step.planned.task == Task::kSaveAndRecord ? &saved : nullptr;
   StepResult result = parts_.database.append(record, piece);

@@ -54,9 +54,11 @@ class ReclaimPlan {
   ReclaimPlan(uint64_t slack, uint64_t quota)
       : slack_(slack), quota_(quota), schedule_(slack, quota) {}
 
-  // The file is another one, so a pass that was under way has ended.
+  // The file is another one, so a pass that was under way has ended. What is planned stays,
+  // since a client may have asked for it before the first step with this file.
   void on_new_file();
   // Plans what a rewrite would do: remove all compacted rows, shrink the file, erase free pages.
+  // A pass that is under way ends; the next starts at the oldest row again, which keeps the order.
   void defragment();
 
   // Plans the pass that is due, if any. Returns whether there is a step to take.

@@ -16,7 +16,7 @@ namespace keelson::native {
 // Whether a compaction of `source` has been scheduled and has not finished.
 bool is_compacting(const backends::CheckpointSource& source);
 
-// One thread. A step with another file starts anew.
+// One thread.
 class Reclaimer {
  public:
   // `clock` and `disk` outlive it.

@@ -1,5 +1,6 @@
 // The last committed entry that is durable in this member's WAL. The store may be ahead of it, but
-// the database file must not be. Thread-safe and non-blocking.
+// the database file must not be. Raft's saved_index() differs in that it includes uncommitted
+// entries, and DatabaseWriter's is that of the database file. Thread-safe and non-blocking.
 #pragma once
 
 #include <functional>

@@ -53,7 +53,8 @@ std::vector<core::Message> WalRounds::add_save(node::Save save, int64_t bytes,
     if (next_.entries.empty()) next_.entries.swap(save.entries);
     std::ranges::move(save.entries, std::back_inserter(next_.entries));
     next_.space.merge(queued_.reserve(bytes));
-    next_.sync = true;
+    ++next_.saves_to_sync;
+    ++unsynced_saves_;
   } else {
     KEELSON_CHECK(save.entries.empty(), "W3: entries are synced");
   }
@@ -61,6 +62,7 @@ std::vector<core::Message> WalRounds::add_save(node::Save save, int64_t bytes,
   if (!save.sync && save.messages.empty()) {
     // Only the commit index has changed. It goes with the next write.
   } else if (!save.sync && all_saves_are_durable()) {
+    KEELSON_CHECK(unsynced_saves_ == 0, "W4: no message overtakes a save");
     release_mark(save.mark);
     unhindered = std::move(save.messages);
   } else {
@@ -114,7 +116,7 @@ void WalRounds::make_due(base::MonotonicTime now) {
 
 bool WalRounds::all_saves_are_durable() const {
   if (disk_failed_ || next_.mark) return false;
-  const Batch* current = unsynced_batch();
+  const Batch* current = current_before_sync();
   return current == nullptr || !current->mark;
 }
 
@@ -148,7 +150,7 @@ WalRounds::Write WalRounds::begin(const Room& room) {
   write.room_to_keep = std::max(limit_, queued_bytes() + claimed_) - batch.space.bytes();
   // A state that need not be synced is not worth room that was promised to entries.
   const bool flushes = batch.flush_state && room.allocated >= write.room_to_keep;
-  if (batch.sync || flushes) {
+  if (batch.saves_to_sync > 0 || flushes) {
     write.state = state_;
     state_unwritten_ = false;
   }
@@ -159,7 +161,7 @@ WalRounds::Write WalRounds::begin(const Room& room) {
 bool WalRounds::written() {
   KEELSON_CHECK(phase() == Phase::kWriting, "a sync follows its write");
   Batch batch = std::move(std::get<Writing>(round_).batch);
-  const bool sync = batch.sync;
+  const bool sync = batch.saves_to_sync > 0;
   round_ = Syncing{std::move(batch)};
   check_invariants();
   return sync;
@@ -174,6 +176,8 @@ WalRounds::Released WalRounds::synced(bool disk_failed) {
   Released released;
   released.jobs = std::move(batch.jobs);
   if (batch.mark && !disk_failed_) {
+    unsynced_saves_ -= batch.saves_to_sync;
+    KEELSON_CHECK(unsynced_saves_ == next_.saves_to_sync, "W4: only later saves are unsynced");
     release_mark(*batch.mark);
     released.messages = std::move(batch.messages);
     released.wake_node = std::exchange(wake_when_saved_, false);
@@ -203,14 +207,14 @@ bool WalRounds::finish(const Room& room, std::optional<Allocation> allocation,
 
 // --- Status ---
 
-const WalRounds::Batch* WalRounds::unsynced_batch() const {
+const WalRounds::Batch* WalRounds::current_before_sync() const {
   if (const Writing* writing = std::get_if<Writing>(&round_)) return &writing->batch;
   if (const Syncing* syncing = std::get_if<Syncing>(&round_)) return &syncing->batch;
   return nullptr;
 }
 
 int64_t WalRounds::current_bytes() const {
-  if (const Batch* batch = unsynced_batch()) return batch->space.bytes();
+  if (const Batch* batch = current_before_sync()) return batch->space.bytes();
   if (const Finishing* finishing = std::get_if<Finishing>(&round_)) return finishing->space.bytes();
   return 0;
 }
@@ -235,8 +239,8 @@ void WalRounds::check_invariants() const {
     KEELSON_CHECK(!next_.flush_state, "W2: a flush makes a round due");
     KEELSON_CHECK(next_.jobs.empty(), "W2: a job makes a round due");
   }
-  if (!next_.entries.empty()) KEELSON_CHECK(next_.sync, "W3: entries are synced");
-  if (next_.sync || !next_.messages.empty())
+  if (!next_.entries.empty()) KEELSON_CHECK(next_.saves_to_sync > 0, "W3: entries are synced");
+  if (next_.saves_to_sync > 0 || !next_.messages.empty())
     KEELSON_CHECK(next_.mark.has_value(), "W3: a save has a mark");
   KEELSON_CHECK(queued_.reserved() == queued_bytes(), "W5: the reservations add up");
 }

@@ -16,7 +16,7 @@
 // The node may accept an entry only if its room is allocated already. `limit` is that room, of
 // which the rounds and the node's claim for its next save each take a part.
 //
-// Invariants, checked after each transition:
+// Invariants, checked after each transition, or for W4 and W6 at each that could break them:
 //
 //   W1  The queue is busy exactly while a round is under way or due.
 //   W2  No work waits without a round being due.
@@ -113,7 +113,7 @@ class WalRounds {
   struct Batch {
     std::vector<core::Entry> entries;
     base::ByteAccount::Reservation space;
-    bool sync = false;
+    uint64_t saves_to_sync = 0;
     bool flush_state = false;
     std::optional<core::SaveMark> mark;
     std::vector<core::Message> messages;
@@ -131,7 +131,7 @@ class WalRounds {
     base::ByteAccount::Reservation space;
   };
 
-  const Batch* unsynced_batch() const;
+  const Batch* current_before_sync() const;  // null unless a round is writing or syncing
   int64_t current_bytes() const;
   int64_t queued_bytes() const { return current_bytes() + next_.space.bytes(); }
   bool all_saves_are_durable() const;
@@ -148,6 +148,7 @@ class WalRounds {
   bool due_ = false;
   std::optional<base::MonotonicTime> busy_since_;
   bool disk_failed_ = false;
+  uint64_t unsynced_saves_ = 0;  // that have asked for a sync and not had it; only for W4
 
   core::HardState state_;
   bool state_unwritten_ = false;

@@ -12,7 +12,7 @@ namespace keelson::native {
 
 struct RaftStatus {
   Index last;
-  Index commit;                   // the last entry that was delivered, or withheld for a repair
+  Index delivered;  // the last committed entry that the store got, or a repair withheld
   uint64_t unsynced_entries = 0;  // that Raft has and the WAL lacks
   Term term;
   MemberId leader;  // as the node reports it; 0 if unknown

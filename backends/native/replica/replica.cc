@@ -61,7 +61,7 @@ Replica::Replica(const ReplicaParts& parts, ReplicaChannel& channel, ReplicaStar
                },
                [this] { report_leadership(); }}),
       next_change_id_(backends::first_request_id(parts.self, parts.system.clock.wall())) {
-  status_.commit = raft().applied_index();
+  status_.delivered = raft().applied_index();
   if (start.needs_segment) channel_.inbox.run([this] { end_segment(); });
 }
 
@@ -96,7 +96,7 @@ void Replica::stop() {
   if (!parts_.options.keep_database_current || repair_.paused()) return;
   // The commit index becomes durable first, so that the file is never ahead of the log.
   if (!parts_.storage.sync().ok()) return;
-  parts_.checkpointer.save_at_stop(status_.commit);
+  parts_.checkpointer.save_at_stop(status_.delivered);
   turn();  // writes the snapshot record
 }
 
@@ -169,8 +169,8 @@ void Replica::update_status() {
   if (!node_.is_only_member()) {
     status_.alone_since.reset();
   } else if (!status_.alone_since) {
-    // What others have acknowledged is committed here by now, and reads have to see it.
-    status_.alone_since = status_.commit;
+    // What others have acknowledged is in the log, though perhaps not yet known to be committed.
+    status_.alone_since = status_.last;
   }
   publish();
 }
@@ -224,6 +224,11 @@ void Replica::on_removed() {
   if (!removed_at_) removed_at_ = parts_.system.clock.now();
 }
 
+// One of the state before a snapshot may still have been on its way.
+void Replica::on_checkpoint(wal::SnapshotRecord record) {
+  if (record.index >= installed_) checkpoint_ = std::move(record);
+}
+
 void Replica::free_wal_space() {
   parts_.wal.run([this] { parts_.upkeep.free_space(); });
 }
@@ -262,10 +267,10 @@ bool Replica::accept_conf_change(const core::Entry& entry, core::ConfChange& cha
 
 void Replica::on_committed(std::span<const node::Committed> entries) {
   KEELSON_CHECK(!entries.empty(), "a delivery has entries");
-  KEELSON_CHECK(entries.front().entry->index > status_.commit, "an entry is delivered once");
+  KEELSON_CHECK(entries.front().entry->index > status_.delivered, "an entry is delivered once");
   // First, so that no status has an applied index beyond its commit index.
-  status_.commit = entries.back().entry->index;
-  status_.last = std::max(status_.last, status_.commit);
+  status_.delivered = entries.back().entry->index;
+  status_.last = std::max(status_.last, status_.delivered);
   publish();
   if (repair_.paused()) [[unlikely]] {
     changes_.clear();
@@ -311,11 +316,11 @@ void Replica::report_leadership() {
 
 // Withheld entries are read back from the WAL, so Raft need not keep them.
 Index Replica::applied() {
-  return repair_.paused() ? status_.commit : channel_.applied.load(std::memory_order_relaxed);
+  return repair_.paused() ? status_.delivered : channel_.applied.load(std::memory_order_relaxed);
 }
 
 absl::Status Replica::install(const core::Snapshot& snapshot, const core::HardState& state) {
-  KEELSON_CHECK(snapshot.index > status_.commit, "a snapshot never takes the state back");
+  KEELSON_CHECK(snapshot.index > status_.delivered, "a snapshot never takes the state back");
   const wal::SnapshotRecord record{snapshot.index, snapshot.term, true, snapshot.members};
   KEELSON_RETURN_IF_ERROR(parts_.wal.restart_after(record, state));
   parts_.saved_index.advance(
@@ -323,10 +328,11 @@ absl::Status Replica::install(const core::Snapshot& snapshot, const core::HardSt
   KEELSON_RETURN_IF_ERROR(base::with_context("cannot install the leader's snapshot",
                                              snapshots_.load(snapshot, members_)));
   // The WAL runs inline now. A checkpoint of the old state must not be recorded after the snapshot.
+  installed_ = snapshot.index;
   checkpoint_.reset();
   parts_.upkeep.set_checkpoint(std::nullopt);
-  status_.commit = snapshot.index;
-  status_.last = std::max(status_.last, status_.commit);
+  status_.delivered = snapshot.index;
+  status_.last = std::max(status_.last, status_.delivered);
   status_.alone_since.reset();
   publish();
   repair_.on_snapshot_installed();

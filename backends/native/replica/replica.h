@@ -49,7 +49,8 @@ class Replica final : private node::Application {
   void begin_serving() { phase_ = Phase::kServing; }
   // Takes the inbox's inputs and handles them. Returns false if there were none.
   bool turn();
-  // Makes durable and sends what was appended before. The network may be destroyed afterwards.
+  // Makes durable and sends what was appended before. The network may be destroyed afterwards:
+  // the node and the WAL's queue still point to it, but a stopped node sends nothing.
   void drain();
   // Fails what has no outcome yet, and brings the database file up to date.
   void stop();
@@ -71,7 +72,7 @@ class Replica final : private node::Application {
   // A peer or the log says that this member was removed. It stops after a moment.
   void on_removed();
   // The WAL should record this checkpoint.
-  void on_checkpoint(wal::SnapshotRecord record) { checkpoint_ = std::move(record); }
+  void on_checkpoint(wal::SnapshotRecord record);
   // The disk has no room for a checkpoint, so the WAL should free what it can.
   void free_wal_space();
   // For a re-encryption: starts a segment; proposes empty entries until the log reaches `until`.
@@ -116,6 +117,7 @@ class Replica final : private node::Application {
   Repair repair_;
 
   uint64_t next_change_id_;
+  Index installed_;                                // the last snapshot from a leader
   std::optional<wal::SnapshotRecord> checkpoint_;  // for the WAL, at the end of this turn
   std::optional<base::MonotonicTime> removed_at_;  // when this member learned of its removal
 

@@ -18,7 +18,7 @@
 //
 //   L1  The reservations add up: none outlives the ledger (base::ByteAccount), and the queued
 //       bytes are those of the WAL's rounds (W5 in wal_rounds.h).
-//   L2  The unsaved bytes are a part of the written bytes.
+//   L2  The unsaved bytes, which the database file lacks, are a part of the written bytes.
 //
 // Thread-safe, with one thread for measure(). Sizes are in bytes.
 #pragma once

@@ -65,6 +65,20 @@ class LeaseFailover : public ::testing::Test {
   Harness harness_;
 };
 
+TEST_F(LeaseFailover, ALeaseOutlastsARenewalThatWaitsForItsBarrier) {
+  harness_.propose(command_of(model::LeaseGrantRequest{2, 5}));
+  settle();
+  advance(seconds(1));
+  Awaited<model::LeaseReply> renewed;
+  harness_.store().lease_keep_alive(5, renewed.done());
+  for (int second = 0; second < 5; ++second) advance(seconds(1));
+  settle();
+  EXPECT_EQ(renewed.get().lease.remaining_ttl, 2);
+  for (int second = 0; second < 3; ++second) advance(seconds(1));
+  settle();
+  EXPECT_EQ(remaining(5), -1);
+}
+
 // A follower acknowledged a grant before the leader had applied it, and the leader reported TTL -1.
 TEST_F(LeaseFailover, TimeToLiveSeesCommittedGrantsAndRevokes) {
   log_.commit_foreign(command_of(model::LeaseGrantRequest{600, 5}));

@@ -27,6 +27,7 @@ class NativeMember {
     std::function<bool(base::Duration)> pass_time = nullptr;
     std::shared_ptr<base::MemoryBudget> budget = nullptr;
     bool keeps_whole_wal = false;
+    int64_t min_unsaved_bytes = StoreOptions().min_unsaved_bytes;
   };
 
   explicit NativeMember(tests::SimDisk& disk, uint64_t slack_bytes = 256 << 10)
@@ -132,6 +133,7 @@ class NativeMember {
   StoreOptions store_options(const Setup& setup) {
     StoreOptions options = plain_options();
     options.value_cache_bytes = 1;
+    options.min_unsaved_bytes = setup.min_unsaved_bytes;
     options.memory_budget = setup.budget;
     options.fatal = [this](const std::string& why) { fatal_ = why; };
     return options;

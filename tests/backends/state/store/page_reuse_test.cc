@@ -168,6 +168,23 @@ TEST_F(PageReuse, NoReaderStopsTheStore) {
   expect_values();
 }
 
+// Under Kubernetes' fsGroup a reader is always assumed, so this failed whenever no copy fitted.
+TEST_F(PageReuse, ADefragmentationInPlaceYieldsOnlyToAKnownReader) {
+  start();
+  for (int i = 0; i < 100; ++i) update(i * 10, 10, 1000, 10'000, 10'000);
+  const uint64_t free = disk.free_bytes("/").value();
+  disk.set_capacity(UINT64_MAX - free + 4'000'000);
+  std::unique_ptr<base::File> reader =
+      disk.open(NativeMember::kDatabase, base::OpenMode::kRead, 0).value();
+  EXPECT_EQ(member->defragment(), Error::kNotReclaimed);
+  reader.reset();
+  disk.hides_handles = true;
+  EXPECT_EQ(member->defragment(), Error::kNone);
+  EXPECT_EQ(member->metric("keelson_database_rewrites_total"), 1);
+  start();
+  expect_values();
+}
+
 TEST_F(PageReuse, AReplacedFileStaysWholeUntilItsSpaceIsNeeded) {
   start();
   for (int i = 0; i < 100; ++i) update(i * 10, 10, 1000, 10'000, 10'000);

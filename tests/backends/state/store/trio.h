@@ -20,6 +20,7 @@ class Trio {
   struct Shape {
     bool alone = false;  // the first member is the whole cluster
     bool keeps_whole_wal = false;
+    int64_t min_unsaved_bytes = StoreOptions().min_unsaved_bytes;
   };
 
   explicit Trio(uint64_t seed = 1) : Trio(seed, Shape()) {}
@@ -41,7 +42,7 @@ class Trio {
     auto member = std::make_unique<NativeMember>(
         disks[i], 256 << 10,
         NativeMember::Setup{i + 1, shape.alone ? nullptr : &network, &clock, pass_time, nullptr,
-                            shape.keeps_whole_wal});
+                            shape.keeps_whole_wal, shape.min_unsaved_bytes});
     absl::Status status = member->start();
     if (status.ok()) members[i] = std::move(member);
     return status;
