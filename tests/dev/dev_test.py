@@ -93,7 +93,8 @@ class Tiers(unittest.TestCase):
     def test_ci_starts_with_the_required_suites(self):
         self.assertEqual(suites.REQUIRED, suites.CI[:len(suites.REQUIRED)])
         self.assertLessEqual({"released", "sql", "migrate", "access", "soak"}, {suite.name for suite in suites.REQUIRED})
-        self.assertEqual({"release"}, {suite.preset for suite in suites.REQUIRED}, "a second build would not fit")
+        sanitized = [suite.targets for suite in suites.REQUIRED if suite.preset != "release"]
+        self.assertEqual([("backends_threads_test",)], sanitized, "a second whole build would not fit")
 
     def test_the_named_go_tests_exist(self):
         for suite in suites.SUITES + suites.CI:

@@ -211,6 +211,7 @@ REQUIRED = [
     replace(BY_NAME["soak"], share="one round", seconds=110,
             selections=(Selection("soak", "-duration=90s -seed-from-commit"),)),
     BY_NAME["lint"],
+    _programs("tsan", 20, "backends_threads_test"),
 ]
 
 # What `./dev test ci` runs. With warm caches all of it should fit in 50 minutes on a slow machine: to add a test, make room.

@@ -92,10 +92,15 @@ def counted_lines(path, text):
     A limit that counted those would make an explanation or a check the first thing to go."""
     if path.endswith(".py"):
         return text.count("\n") - _python_comment_lines(text)
+    return len(code_lines(text))
+
+
+def code_lines(text):
+    """The lines of C++ or Go, without those that hold only comments and checks."""
     rest = _TOKEN.sub(_without_comment, text)
     rest = _without_checks(rest)
     lines = zip(text.split("\n")[:-1], rest.split("\n"))
-    return sum(1 for line, left in lines if left.strip() or not line.strip())
+    return [line for line, left in lines if left.strip() or not line.strip()]
 
 
 # The comments and literals of C++ and Go. A quote after a digit separates thousands.

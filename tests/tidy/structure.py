@@ -4,6 +4,8 @@ import collections
 import posixpath
 import re
 
+import rules
+
 CLASS_LINES = 800
 
 # A class that begins here, or a member function of one, at the left margin.
@@ -23,11 +25,12 @@ def unused_headers(texts, include):
 
 
 def large_classes(texts):
-    """Classes whose declaration and definitions, over all files of their folder, are too many lines."""
+    """Classes whose declaration and definitions, over all files of their folder, are too many lines.
+    As for files, comments and checks do not count."""
     lines = collections.Counter()
     for path, text in texts.items():
         owner = None
-        for line in text.split("\n"):
+        for line in rules.code_lines(text + "\n"):
             start = None if owner else _OF_CLASS.match(line)
             if start:
                 owner = posixpath.dirname(path), start.group(1) or start.group(2)

@@ -1,0 +1,1 @@
+keelson_test(backends_threads_test DEPS backends_store backends_native shim_os support_sim_disk)
