@@ -76,6 +76,14 @@ void Raft::campaign() {
     std::get<Candidate>(role_).earlier_votes = std::move(votes_of_term);
 }
 
+static Message vote_request(bool pre_vote, MemberId to, Term term, Position last) {
+  Message request = make_message(pre_vote ? MessageType::kPreVote : MessageType::kVote, to);
+  request.term = pre_vote ? term.next() : term;
+  request.index = last.index;
+  request.log_term = last.term;
+  return request;
+}
+
 void Raft::become_candidate(CampaignType type) {
   const bool pre_vote = type == CampaignType::kPreElection;
   if (!pre_vote) {
@@ -87,7 +95,7 @@ void Raft::become_candidate(CampaignType type) {
   role_ = Candidate{pre_vote, {}, {}};
   for (MemberId id : members_.voters()) {
     if (id == config_.self) continue;
-    Message request = make_vote_request(pre_vote, id, term_, log_.last());
+    Message request = vote_request(pre_vote, id, term_, log_.last());
     if (type == CampaignType::kTransfer) request.context = kTransferContext;
     // A vote counts whenever it arrives in this term, even after a crash, so the log that the
     // request describes must be durable first.
@@ -126,11 +134,17 @@ void Raft::handle_vote_response(const Message& message) {
   const bool pre_vote = message.type == MessageType::kPreVoteResponse;
   switch (role()) {
     case Role::kFollower:
-      if (pre_vote) record_trial_response(message.from);
+      if (pre_vote) record_trial_response(message);
       return;
     case Role::kPreCandidate:
-      if (pre_vote) return record_vote(message.from, !message.reject);
-      if (!message.reject) record_late_vote(message.from);
+      if (message.reject) {
+        if (pre_vote) record_vote(message.from, false);
+      } else if (!pre_vote) {
+        record_late_vote(message.from);
+      } else if (message.term == term_.next()) {
+        // A grant for this term would begin the next one just before the real vote arrives.
+        record_vote(message.from, true);
+      }
       return;
     case Role::kCandidate:
       if (!pre_vote) record_vote(message.from, !message.reject);

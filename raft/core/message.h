@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "api/base/ids.h"
-#include "raft/core/log.h"
 #include "raft/core/types.h"
 
 namespace keelson::core {
@@ -100,15 +99,6 @@ inline void append_or_merge(std::vector<Message>& queue, Message message) {
 
 // The `context` of a kVote during a leadership transfer: members vote even if the leader is active.
 inline constexpr char kTransferContext[] = "CampaignTransfer";
-
-// `term` and `last` are the sender's. A pre-vote is for the term that would follow.
-inline Message make_vote_request(bool pre_vote, MemberId to, Term term, Position last) {
-  Message request = make_message(pre_vote ? MessageType::kPreVote : MessageType::kVote, to);
-  request.term = pre_vote ? term.next() : term;
-  request.index = last.index;
-  request.log_term = last.term;
-  return request;
-}
 
 // Whether this is the pre-vote of a trial election; see trial.cc.
 inline bool is_trial_request(const Message& message) {

@@ -142,8 +142,12 @@ class Raft {
   const Progress* progress(MemberId member) const;
 
  private:
+  struct Trial {
+    Term asked_term;  // which tells its responses from those of earlier trials
+    std::set<MemberId> grants;
+  };
   struct Follower {
-    std::optional<std::set<MemberId>> trial;  // the voters that have responded in it
+    std::optional<Trial> trial;
   };
   struct Candidate {
     bool pre_vote = false;  // in the PreVote phase, before the term is incremented
@@ -219,7 +223,7 @@ class Raft {
   void maybe_send_timeout_now(Leader& leader);
 
   // --- trial.cc ---
-  void record_trial_response(MemberId from);
+  void record_trial_response(const Message& message);
 
   const Config config_;
   base::Random& random_;
@@ -242,6 +246,7 @@ class Raft {
   MemberId leader_;
   uint32_t election_elapsed_ = 0;  // ticks since the leader's last message or the last quorum check
   bool ineligible_ = false;
+  uint16_t trials_ = 0;  // how many have begun; it may wrap around
   uint32_t randomized_election_timeout_ = 0;
 
   // State for the next output().

@@ -8,6 +8,10 @@
 //      finish the writes that they have begun.
 //
 // A quorum that gets this far can elect the successor and commit without the leader.
+//
+// The request describes neither this member's next term nor its log, which is harmless in a
+// pre-vote. A grant echoes the term, so each trial asks for another one. And the log claims to be
+// newer than any, because a transfer begins by completing the successor's log.
 
 #include "raft/core/raft.h"
 
@@ -17,11 +21,14 @@ bool Raft::run_trial() {
   Follower* follower = std::get_if<Follower>(&role_);
   if (follower == nullptr || leader_ == MemberId()) return false;
   if (!members_.is_voter(config_.self) || !can_campaign()) return false;
-  if (!follower->trial) follower->trial.emplace();
+  // Beyond the next term, so that a late grant cannot pass for one in a real pre-vote.
+  if (!follower->trial) follower->trial = Trial{Term(term_.value() + 2 + trials_++), {}};
   output_.sync = true;
   for (const MemberId voter : members_.voters()) {
     if (voter == config_.self || voter == leader_) continue;
-    Message request = make_vote_request(/*pre_vote=*/true, voter, term_, log_.last());
+    Message request = make_message(MessageType::kPreVote, voter);
+    request.term = follower->trial->asked_term;
+    request.log_term = term_.next();
     request.context = kTransferContext;
     send_after_save(std::move(request));
   }
@@ -32,19 +39,18 @@ void Raft::end_trial() {
   if (Follower* follower = std::get_if<Follower>(&role_)) follower->trial.reset();
 }
 
-// A rejection counts too. It means that this member's log is shorter than the voter's, and a
-// transfer begins by completing that log.
-void Raft::record_trial_response(MemberId from) {
-  std::optional<std::set<MemberId>>& trial = std::get<Follower>(role_).trial;
-  if (trial && from != leader_) trial->insert(from);
+void Raft::record_trial_response(const Message& message) {
+  std::optional<Trial>& trial = std::get<Follower>(role_).trial;
+  if (!trial || message.reject) return;
+  if (message.term == trial->asked_term) trial->grants.insert(message.from);
 }
 
 bool Raft::won_trial() const {
   const Follower* follower = std::get_if<Follower>(&role_);
   if (follower == nullptr || !follower->trial) return false;
-  // The leader is a voter too, so a quorum needs a response, which proves this member's own sync.
-  const size_t responses = follower->trial->size();
-  return responses > 0 && responses + 1 >= members_.quorum();
+  // The leader is a voter too, so a quorum needs a grant, which proves this member's own sync.
+  const size_t grants = follower->trial->grants.size();
+  return grants > 0 && grants + 1 >= members_.quorum();
 }
 
 }  // namespace keelson::core

@@ -11,6 +11,11 @@ namespace keelson::node {
 namespace {
 constexpr base::MonotonicTime kForever{base::Duration::max()};
 
+// Without PreVote, an election that times out ends its term, and with it the votes on their way.
+base::Duration trial_timeout(const NodeOptions& options) {
+  return options.raft.pre_vote ? options.request_timeout : options.election_timeout();
+}
+
 void add_ids(const std::vector<OwnBatch>& batches, std::vector<ProposalId>& ids) {
   for (const OwnBatch& batch : batches) {
     for (const Proposal& proposal : batch.proposals) ids.push_back(proposal.id);
@@ -28,7 +33,7 @@ Node::Node(const NodeOptions& options, core::RestoredState restored, NodeDepende
       admission_({.held_append_bytes = options.kept_bytes, .resume_bytes = options.resume_bytes},
                  deps.storage),
       reads_(deps.random.next(), options.raft.injected_bug),
-      trials_(options.request_timeout, options.election_timeout()) {
+      trials_(trial_timeout(options), options.election_timeout()) {
   KEELSON_CHECK(options.raft.self != MemberId(), "a node needs a member ID");
   KEELSON_CHECK(options.tick > base::Duration::zero(), "the heartbeat interval must be positive");
 }

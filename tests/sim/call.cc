@@ -10,6 +10,13 @@ namespace keelson::sim {
 namespace {
 using CallKind = Call::Kind;
 
+// A copy of the call, which the command points into. An entry may be applied after its timeout.
+struct KeptCall final : base::Requester {
+  explicit KeptCall(Call original) : call(std::move(original)) {}
+  bool cancelled() const override { return *call.cancelled; }
+  const Call call;
+};
+
 model::TxnRequest swap(const Call& call) {
   model::TxnRequest out;
   model::Compare compare;
@@ -99,8 +106,11 @@ std::string read(const Truth& truth, const Call& call, const model::Reply& reply
 }
 }  // namespace
 
-void put_to(model::Store& store, const Call& call, base::Done<model::Reply> done) {
+void put_to(model::Store& store, const Call& asked, base::Done<model::Reply> done) {
+  const auto kept = std::make_shared<KeptCall>(asked);
+  const Call& call = asked.writes() ? kept->call : asked;
   model::Command command;
+  command.requester = kept;
   command.caller = call.caller;
   model::RangeRequest range;
   range.caller = &call.caller;

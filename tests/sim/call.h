@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "api/model/store.h"
@@ -22,12 +23,13 @@ struct Call {
   bool serializable = false;
   uint64_t write = 0;  // the number with which `value` begins
   Revision floor = 0;  // the latest revision when it was asked
+  std::shared_ptr<bool> cancelled = std::make_shared<bool>(false);  // its client has given up
 
   bool writes() const { return kind < Kind::kGet; }
 };
 
-// `call` stays until `done` was called.
-void put_to(model::Store& store, const Call& call, base::Done<model::Reply> done);
+// `asked` stays until `done` was called.
+void put_to(model::Store& store, const Call& asked, base::Done<model::Reply> done);
 
 // "" or how the answer contradicts what is known. REQUIRES: the answer is no error.
 std::string contradiction(const Truth& truth, const Call& call, const model::Reply& reply);

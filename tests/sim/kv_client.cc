@@ -31,7 +31,9 @@ void KvClient::ask() {
   world_.time.after(latency(), [this, machine = machine_, call, number] {
     machine->arrive([this, machine, call, number] { hand_over(*machine, call, number); });
   });
-  world_.time.after(kPatience, [this, number] {
+  world_.time.after(kPatience, [this, call, number] {
+    // The other half stand for clients that have vanished, which a server cannot tell.
+    if (random_.chance(50)) *call->cancelled = true;
     if (number_ == number) machine_ = nullptr;
     go_on(number);
   });

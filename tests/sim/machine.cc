@@ -64,7 +64,7 @@ store::StoreOptions store_options(int number) {
 void make_memory_scarce(store::StoreOptions& options) {
   options.value_cache_bytes = 64;
   options.min_unsaved_bytes = 1000;
-  options.memory_limit_bytes = 2 << 20;
+  options.memory_limit_bytes = 512 << 10;
   options.memory_budget = std::make_shared<base::MemoryBudget>(0, 1 << 20);
   options.unreserved_bytes = 200;
 }

@@ -67,6 +67,10 @@ void RaftScript::act(const std::string& verb, Words& words) {
     std::deque<core::Message> messages = take(words);
     if (verb == "deliver-back") std::ranges::reverse(messages);
     for (const core::Message& message : messages) deliver(message);
+  } else if (verb == "deliver-one") {
+    std::deque<core::Message> messages = take(words);
+    wire_.insert(wire_.begin(), messages.begin() + 1, messages.end());
+    deliver(messages.front());
   } else if (verb == "drop") {
     for (const core::Message& message : take(words)) lose(message);
   } else if (verb == "settle") {

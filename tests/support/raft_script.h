@@ -23,6 +23,7 @@
 //   save N, apply N [TIMES]        the oldest save; entries
 //   deliver [FILTER]               what is under way now, in order: 1>2, 1>, >2, a type or several
 //   deliver-back [FILTER]          the same, the last one first
+//   deliver-one [FILTER]           only the first
 //   drop [FILTER]
 //   settle                         delivers until nothing is under way
 //   show                           all members; and what a leader knows of the others

@@ -68,7 +68,7 @@ void Leadership::step_down(base::Done<model::Error> done) {
 
 // A member whose disk has stalled could not vote, so its successor has to do without it.
 MemberId Leadership::successor() const {
-  if (handover_ && handover_->rule().write_is_overdue()) return handover_->rule().successor();
+  if (handover_ && handover_->rule().disk_has_stalled()) return handover_->rule().successor();
   return peers_.electable_successor(node_.raft());
 }
 

@@ -26,8 +26,8 @@ node::LeaderMode leader_mode_for(HandoverAction action) {
   return node::LeaderMode::kServing;
 }
 
-TrialResult trial_result_of(const absl::Status& outcome) {
-  if (outcome.ok()) return TrialResult::kWon;
+TrialResult trial_result_of(const absl::Status& outcome, bool quick) {
+  if (outcome.ok()) return quick ? TrialResult::kWon : TrialResult::kWonSlowly;
   return absl::IsUnimplemented(outcome) ? TrialResult::kUnsupported : TrialResult::kLost;
 }
 
@@ -60,7 +60,8 @@ LeaderFacts Handover::take_facts() {
                     .saving_since = parts_.queue.busy_since(),
                     .clients_wait = parts_.node.clients_wait_for_disk(),
                     .better_connected = better_connected_,
-                    .quorum = raft.members().quorum()};
+                    .quorum = raft.members().quorum(),
+                    .pre_vote = raft.config().pre_vote};
   for (const MemberId id : raft.members().voters()) {
     if (id == raft.config().self) continue;
     const core::Progress* peer = raft.progress(id);
@@ -104,8 +105,8 @@ void Handover::ask_for_trials() {
     // One that needs a snapshot could not catch up while the cluster's writes wait.
     if (peer->match() < raft.log().before().index) continue;
     TrialRequest& request = trials_[id];
-    if (request.in_flight || parts_.system.clock.now() < request.next) continue;
-    request.in_flight = true;
+    if (request.in_flight_since || parts_.system.clock.now() < request.next) continue;
+    request.in_flight_since = parts_.system.clock.now();
     auto done = [this, voter = id, term = raft.term()](absl::Status outcome) {
       parts_.inbox.run(
           [this, voter, term, outcome = std::move(outcome)] { on_trial(voter, term, outcome); });
@@ -116,11 +117,13 @@ void Handover::ask_for_trials() {
 
 void Handover::on_trial(MemberId voter, Term term, const absl::Status& outcome) {
   TrialRequest& request = trials_[voter];
-  KEELSON_CHECK(request.in_flight, "a request is answered once");
-  request.in_flight = false;
+  KEELSON_CHECK(request.in_flight_since.has_value(), "a request is answered once");
+  const base::Duration took = parts_.system.clock.now() - *request.in_flight_since;
+  request.in_flight_since.reset();
   // Soon enough that the next result can arrive while this one still counts.
   request.next = parts_.system.clock.now() + parts_.options.election_timeout / 2;
-  if (term == parts_.node.raft().term()) request.result = trial_result_of(outcome);
+  if (term != parts_.node.raft().term()) return;
+  request.result = trial_result_of(outcome, /*quick=*/took <= parts_.options.election_timeout);
 }
 
 // --- Links ---

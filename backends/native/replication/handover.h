@@ -39,7 +39,7 @@ class Handover {
  private:
   // This leader's requests to one voter. One is in flight at a time.
   struct TrialRequest {
-    bool in_flight = false;
+    std::optional<base::MonotonicTime> in_flight_since;
     base::MonotonicTime next;                 // none is sent before
     TrialResult result = TrialResult::kNone;  // that the rule has not seen yet
   };

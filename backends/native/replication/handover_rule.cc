@@ -1,12 +1,41 @@
 #include "backends/native/replication/handover_rule.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "api/base/case_table.h"
 #include "api/base/check.h"
 
 namespace keelson::native {
+
+// What the table needs to know.
+struct HandoverSituation {
+  // One write of this member has lasted for half an election timeout.
+  bool write_overdue = false;
+  // The next three hold only once the others' disks have worked for a while during that write, so
+  // that it is no stall of all disks.
+  // The write has lasted for a request timeout.
+  bool stalled_alone = false;
+  // It has lasted for two election timeouts, and writes wait for it or nothing commits.
+  bool stalls_clients = false;
+  // Likewise, and slow commits are no explanation: if none wait, none has come for a request
+  // timeout.
+  bool stops_writes = false;
+  // Another voter has reached more voters than this member for ten election timeouts.
+  bool link_down = false;
+  // The previous handover was too recent. Each one doubles this time.
+  bool resting = false;
+  bool had_shortest_rest = false;
+  bool has_successor = false;
+  bool successor_is_quick = false;
+  // A trial was won in the last ten election timeouts, but only slowly.
+  bool disks_were_slow = false;
+  bool writes_go_on = false;  // none waits for this disk, and one has committed in time
+  bool better_connected_is_quick = false;
+  bool older_quorum_possible = false;
+  bool older_quorum_heard = false;
+};
 
 namespace {
 
@@ -15,26 +44,12 @@ constexpr uint64_t kUrgentStall = 2;
 constexpr uint64_t kLinkDownFor = 10;
 constexpr uint64_t kFirstRest = 10;
 constexpr uint64_t kLongestRest = 640;
+// etcd responds to nothing during a sync, and a slow one must not pass for a broken link.
+constexpr uint64_t kUnheardAfter = 3;
+constexpr uint64_t kDiskTestInterval = 2;
+constexpr uint64_t kSlowTrialInterval = 10;
 // For a successor that has all entries: it syncs its own vote before the leader hears of it.
 constexpr uint64_t kTimeToCampaign = 2;
-
-// What the table needs to know.
-struct HandoverSituation {
-  // One write of this member has lasted for half an election timeout.
-  bool write_overdue = false;
-  // The others' disks have worked for so long during this write that it is no stall of all disks.
-  // The write has then lasted for at least a request timeout.
-  bool stalled_alone = false;
-  // Likewise, but for only two election timeouts, and writes wait or nothing commits.
-  bool stalls_clients = false;
-  // Another voter has reached more voters than this member for ten election timeouts.
-  bool link_down = false;
-  // The previous handover was too recent. Each one doubles this time.
-  bool resting = false;
-  bool has_successor = false;
-  bool better_connected_has_won = false;
-  bool older_voters_might_elect = false;
-};
 
 bool no_write_is_overdue(const HandoverSituation& now) {
   return !now.write_overdue;
@@ -44,6 +59,9 @@ bool is_stalled_alone(const HandoverSituation& now) {
 }
 bool stalls_clients(const HandoverSituation& now) {
   return now.stalls_clients;
+}
+bool stops_writes(const HandoverSituation& now) {
+  return now.stops_writes;
 }
 bool is_stalled_either_way(const HandoverSituation& now) {
   return now.stalled_alone || now.stalls_clients;
@@ -57,14 +75,29 @@ bool has_link_down(const HandoverSituation& now) {
 bool is_resting(const HandoverSituation& now) {
   return now.resting;
 }
+bool had_shortest_rest(const HandoverSituation& now) {
+  return now.had_shortest_rest;
+}
 bool has_successor(const HandoverSituation& now) {
   return now.has_successor;
 }
-bool better_connected_has_won(const HandoverSituation& now) {
-  return now.better_connected_has_won;
+bool has_quick_successor(const HandoverSituation& now) {
+  return now.successor_is_quick;
 }
-bool older_voters_might_elect(const HandoverSituation& now) {
-  return now.older_voters_might_elect;
+bool disks_were_slow(const HandoverSituation& now) {
+  return now.disks_were_slow;
+}
+bool writes_go_on(const HandoverSituation& now) {
+  return now.writes_go_on;
+}
+bool better_connected_is_quick(const HandoverSituation& now) {
+  return now.better_connected_is_quick;
+}
+bool older_quorum_possible(const HandoverSituation& now) {
+  return now.older_quorum_possible;
+}
+bool older_quorum_heard(const HandoverSituation& now) {
+  return now.older_quorum_heard;
 }
 
 struct HandoverOutcome {
@@ -81,15 +114,23 @@ constexpr base::Case<HandoverSituation, HandoverOutcome> kHandoverCases[] = {
     // A slow disk is no fault: the fastest quorum sets the pace.
     {"no fault", {no_write_is_overdue, no_link_is_down}, kGoOnServing},
     // This restores writes, so it does not wait for the end of a rest.
-    {"clients wait", {stalls_clients, has_successor}, kTransferForDisk},
+    {"clients wait", {stalls_clients, has_quick_successor}, kTransferForDisk},
+    // An election among slow disks stops reads for several syncs. Only lost writes are worth that.
+    {"writes have stopped", {stops_writes, has_successor}, kTransferForDisk},
+    // This probably restores writes. But it pauses reads if it fails, so there is a rest.
+    {"older voters, clients wait",
+     {stalls_clients, older_quorum_heard, had_shortest_rest},
+     kFallSilent},
+    // No handover is due, and the syncs of further trials would delay the clients' writes.
+    {"slow disks", {disks_were_slow, writes_go_on}, kGoOnServing},
     // Every handover interrupts the service for a moment, and faults may come and go.
     {"resting", {is_resting}, kGatherEvidence},
     // Writes still succeed, but they would stop once the unsaved entries reach their limit.
-    {"disk stalled", {is_stalled_alone, has_successor}, kTransferForDisk},
+    {"disk stalled", {is_stalled_alone, has_quick_successor}, kTransferForDisk},
     // The clients of the voter behind the broken link are served again.
-    {"link down", {has_link_down, better_connected_has_won}, kTransferForLink},
+    {"link down", {has_link_down, better_connected_is_quick}, kTransferForLink},
     // Their own pre-vote is the only evidence that these voters can give.
-    {"older voters", {is_stalled_either_way, older_voters_might_elect}, kFallSilent},
+    {"older voters", {is_stalled_either_way, older_quorum_possible}, kFallSilent},
     // The fault may be short, or nobody else could be elected.
     {"no evidence", {base::otherwise}, kGatherEvidence},
 };
@@ -121,7 +162,7 @@ HandoverDecision HandoverRule::tick(const LeaderFacts& facts) {
   if (decision.begins != HandoverCause::kNone) {
     begin_handover(decision);
   } else {
-    decision.test_disks = choose_test_entry(facts);
+    decision.test_disks = needs_test_entry(facts);
   }
   return decision;
 }
@@ -130,7 +171,7 @@ HandoverDecision HandoverRule::tick(const LeaderFacts& facts) {
 
 void HandoverRule::observe(const LeaderFacts& facts) {
   if (!evidence_ || evidence_->term != facts.term) {
-    evidence_.emplace();
+    evidence_ = Evidence();
     evidence_->term = facts.term;
     evidence_->caught_up_at = now_;
     phase_ = Watching();
@@ -149,12 +190,14 @@ void HandoverRule::observe(const LeaderFacts& facts) {
   if (!facts.saving_since) {
     evidence.write.reset();
   } else if (!evidence.write || evidence.write->id != *facts.saving_since) {
-    evidence.write = Write{*facts.saving_since, now_, std::nullopt, std::nullopt};
+    evidence.write = Write{*facts.saving_since, now_};
   }
 
   observe_voters(facts);
-  if (!write_is_overdue() || evidence.write->others_ahead_at) return;
-  if (successor() != MemberId() || older_voters_might_elect(facts.quorum))
+  if (!write_is_overdue()) return;
+  observe_disk_test(facts);
+  if (evidence.write->others_ahead_at) return;
+  if (successor() != MemberId() || older_quorum(facts) != OlderQuorum::kNone)
     evidence.write->others_ahead_at = now_;
 }
 
@@ -162,28 +205,61 @@ void HandoverRule::observe_voters(const LeaderFacts& facts) {
   // Built anew, so that a member that is no voter any more is forgotten.
   std::map<MemberId, Voter> known = std::exchange(evidence_->voters, {});
   for (const VoterFacts& seen : facts.voters) {
+    const bool is_new = !known.contains(seen.id);
     Voter& voter = evidence_->voters[seen.id] = known[seen.id];
     voter.match = seen.match;
-    if (seen.active) voter.active_at = now_;
+    if (seen.active || is_new) voter.active_at = now_;
     if (seen.trial == TrialResult::kNone) continue;
     voter.runs_trials = seen.trial != TrialResult::kUnsupported;
-    voter.won_at = seen.trial == TrialResult::kWon ? std::optional(now_) : std::nullopt;
+    voter.won_quickly = seen.trial == TrialResult::kWon;
+    voter.won_at.reset();
+    if (voter.won_quickly || seen.trial == TrialResult::kWonSlowly) voter.won_at = now_;
   }
 }
 
-// Returns whether that entry has yet to be proposed.
-bool HandoverRule::choose_test_entry(const LeaderFacts& facts) {
-  if (!write_is_overdue() || evidence_->write->test_entry) return false;
-  const auto runs_trials = [](const auto& each) { return each.second.runs_trials; };
-  if (std::ranges::all_of(evidence_->voters, runs_trials)) return false;
-  // A committed entry may have been synced just before all disks stalled.
-  evidence_->write->test_entry = facts.commit.next();
-  return facts.commit == facts.last;
+void HandoverRule::observe_disk_test(const LeaderFacts& facts) {
+  KEELSON_CHECK(evidence_->write.has_value(), "disks are tested only during a write");
+  std::optional<DiskTest>& test = evidence_->write->test;
+  if (test && test->sent_at) {
+    // While no disk works, further entries would only pile up.
+    const auto has_entry = [&](const VoterFacts& voter) { return voter.match >= test->entry; };
+    const bool is_old = now_ - *test->sent_at >= kDiskTestInterval * election_ticks_;
+    if (is_old && std::ranges::any_of(facts.voters, has_entry)) test.reset();
+  }
+  // An earlier entry may be synced already, or nearly.
+  if (!test) test = DiskTest{facts.last.next(), {}};
+  if (!test->sent_at && facts.last >= test->entry) test->sent_at = now_;
+  if (!test->sent_at) return;
+  const uint64_t age = now_ - *test->sent_at;
+  if (age > election_ticks_) return;
+  for (const VoterFacts& voter : facts.voters) {
+    if (voter.match >= test->entry) {
+      evidence_->write->passed_test.insert(voter.id);
+    } else if (age == election_ticks_) {
+      evidence_->write->passed_test.erase(voter.id);
+    }
+  }
 }
 
-bool HandoverRule::write_is_overdue() const {
-  if (!evidence_ || !evidence_->write) return false;
-  return now_ - evidence_->write->began_at >= election_ticks_ / 2;
+bool HandoverRule::needs_test_entry(const LeaderFacts& facts) {
+  if (!write_is_overdue()) return false;
+  DiskTest& test = *evidence_->write->test;
+  if (test.sent_at || test.proposed) return false;
+  const auto runs_trials = [](const auto& each) { return each.second.runs_trials; };
+  if (std::ranges::all_of(evidence_->voters, runs_trials)) return false;
+  // On a disk that is only slow, each such entry would be the next overdue write.
+  const bool writes_wait = facts.clients_wait || facts.commit < facts.last;
+  test.proposed = writes_wait || write_ticks() >= request_ticks_;
+  return test.proposed;
+}
+
+uint64_t HandoverRule::write_ticks() const {
+  if (!evidence_ || !evidence_->write) return 0;
+  return now_ - evidence_->write->began_at;
+}
+
+bool HandoverRule::disk_has_stalled() const {
+  return write_ticks() >= kUrgentStall * election_ticks_;
 }
 
 bool HandoverRule::link_is_down() const {
@@ -198,54 +274,81 @@ bool HandoverRule::has_won_recently(MemberId voter) const {
   return now_ - *found->second.won_at <= election_ticks_;
 }
 
-MemberId HandoverRule::successor() const {
-  if (!evidence_) return {};
-  std::pair<Index, MemberId> best;
-  for (const auto& [id, voter] : evidence_->voters) {
-    if (has_won_recently(id)) best = std::max(best, {voter.match, id});
-  }
-  return best.second;
+bool HandoverRule::has_won_quickly(MemberId voter) const {
+  return has_won_recently(voter) && evidence_->voters.at(voter).won_quickly;
 }
 
-// A voter that does not respond to the leader may be healthy behind a broken link, so it counts.
-bool HandoverRule::older_voters_might_elect(size_t quorum) const {
-  if (!evidence_->write || !evidence_->write->test_entry) return false;
-  size_t possible_votes = 0;
+bool HandoverRule::disks_were_slow_recently() const {
+  bool any_slow = false;
+  for (const auto& [id, voter] : evidence_->voters) {
+    if (!voter.won_at || now_ - *voter.won_at > kSlowTrialInterval * election_ticks_) continue;
+    if (voter.won_quickly) return false;
+    any_slow = true;
+  }
+  return any_slow;
+}
+
+MemberId HandoverRule::successor() const {
+  if (!evidence_) return {};
+  std::tuple<bool, Index, MemberId> best;
+  for (const auto& [id, voter] : evidence_->voters) {
+    if (has_won_recently(id)) best = std::max(best, {voter.won_quickly, voter.match, id});
+  }
+  return std::get<MemberId>(best);
+}
+
+HandoverRule::OlderQuorum HandoverRule::older_quorum(const LeaderFacts& facts) const {
+  // Without a pre-vote, a failed attempt would end this leader's term.
+  if (!facts.pre_vote || !evidence_->write) return OlderQuorum::kNone;
+  size_t heard = 0;
+  size_t unheard = 0;
   bool has_candidate = false;
   for (const auto& [id, voter] : evidence_->voters) {
-    // CheckQuorum makes every voter look inactive until its next response.
-    const bool responds = now_ - voter.active_at <= election_ticks_ / 2;
-    if (!responds) {
-      ++possible_votes;
-    } else if (voter.match >= *evidence_->write->test_entry) {
-      ++possible_votes;
+    if (now_ - voter.active_at > kUnheardAfter * election_ticks_) {
+      ++unheard;
+    } else if (evidence_->write->passed_test.contains(id)) {
+      ++heard;
       if (!voter.runs_trials) has_candidate = true;
     }
   }
-  return has_candidate && possible_votes >= quorum;
+  if (!has_candidate || heard + unheard < facts.quorum) return OlderQuorum::kNone;
+  return heard >= facts.quorum ? OlderQuorum::kHeard : OlderQuorum::kPossible;
 }
 
 // --- Decisions ---
 
-HandoverDecision HandoverRule::decide(const LeaderFacts& facts) {
-  KEELSON_CHECK(std::holds_alternative<Watching>(phase_), "one handover runs at a time");
-  HandoverSituation situation;
-  situation.write_overdue = write_is_overdue();
-  if (situation.write_overdue && evidence_->write->others_ahead_at) {
+HandoverSituation HandoverRule::situation(const LeaderFacts& facts) const {
+  HandoverSituation out;
+  out.write_overdue = write_is_overdue();
+  const uint64_t without_commit = now_ - evidence_->caught_up_at;
+  out.writes_go_on = !facts.clients_wait && without_commit < request_ticks_;
+  if (out.write_overdue && evidence_->write->others_ahead_at) {
     // The write had been overdue before that, so this is the least that it has lasted.
     const uint64_t alone = now_ - *evidence_->write->others_ahead_at + election_ticks_ / 2;
-    const bool nothing_commits = now_ - evidence_->caught_up_at >= kUrgentStall * election_ticks_;
-    situation.stalled_alone = alone >= request_ticks_;
-    if (facts.clients_wait || nothing_commits)
-      situation.stalls_clients = alone >= kUrgentStall * election_ticks_;
+    const uint64_t urgent = kUrgentStall * election_ticks_;
+    out.stalled_alone = alone >= request_ticks_;
+    if (alone >= urgent) {
+      out.stalls_clients = facts.clients_wait || without_commit >= urgent;
+      out.stops_writes = !out.writes_go_on;
+    }
   }
-  situation.link_down = link_is_down();
-  situation.resting = now_ - last_handover_at_ < rest_ticks_;
-  situation.has_successor = successor() != MemberId();
-  situation.better_connected_has_won = has_won_recently(facts.better_connected);
-  situation.older_voters_might_elect = older_voters_might_elect(facts.quorum);
+  out.link_down = link_is_down();
+  const uint64_t rested = now_ - last_handover_at_;
+  out.resting = rested < rest_ticks_;
+  out.had_shortest_rest = rested >= std::min(rest_ticks_, kFirstRest * election_ticks_);
+  out.has_successor = successor() != MemberId();
+  out.successor_is_quick = has_won_quickly(successor());
+  out.disks_were_slow = disks_were_slow_recently();
+  out.better_connected_is_quick = has_won_quickly(facts.better_connected);
+  const OlderQuorum older = older_quorum(facts);
+  out.older_quorum_possible = older != OlderQuorum::kNone;
+  out.older_quorum_heard = older == OlderQuorum::kHeard;
+  return out;
+}
 
-  const auto& chosen = base::select_case(kHandoverCases, situation);
+HandoverDecision HandoverRule::decide(const LeaderFacts& facts) {
+  KEELSON_CHECK(std::holds_alternative<Watching>(phase_), "one handover runs at a time");
+  const auto& chosen = base::select_case(kHandoverCases, situation(facts));
   HandoverDecision decision{chosen.name, chosen.outcome.action, chosen.outcome.cause};
   if (decision.action != HandoverAction::kTransfer) return decision;
   decision.successor =

@@ -5,8 +5,8 @@
 // what it can, unless the others have shown that they can do without it:
 //
 //   - A successor has won a trial election (raft/core/trial.cc). It gets the leadership.
-//   - etcd and earlier releases run no trials. If their disks work, the leader falls silent for a
-//     moment, so that they hold a real pre-vote. If that fails, it goes on leading.
+//   - etcd and earlier releases run no trials. If their disks are quick, the leader falls silent
+//     for a moment, so that they hold a real pre-vote. If that fails, it goes on leading.
 //
 // Pure and not thread-safe. Time is counted in Raft's ticks, so a paused process gathers no
 // evidence.
@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -27,6 +28,7 @@ namespace keelson::native {
 enum class TrialResult : uint8_t {
   kNone,
   kWon,
+  kWonSlowly,    // after more than an election timeout, so the election would take as long
   kLost,         // or the voter has not answered
   kUnsupported,  // it is etcd, or an earlier release
 };
@@ -47,6 +49,7 @@ struct LeaderFacts {
   bool clients_wait = false;                             // for this member's disk
   MemberId better_connected = MemberId();  // a voter that reaches more voters; 0 if none
   size_t quorum = 0;
+  bool pre_vote = true;  // the members use it
   std::vector<VoterFacts> voters = {};
 };
 
@@ -69,6 +72,8 @@ struct HandoverDecision {
   bool test_disks = false;
 };
 
+struct HandoverSituation;
+
 class HandoverRule {
  public:
   // Both are timeouts.
@@ -79,8 +84,9 @@ class HandoverRule {
   void tick_as_follower();
 
   // Whether one write has lasted so long that this member's vote cannot be counted on.
-  bool write_is_overdue() const;
-  // The most current voter that has won a trial within the last election timeout; 0 if none.
+  bool disk_has_stalled() const;
+  // Of the voters that have won a trial within the last election timeout, the most current of the
+  // quickest. 0 if there is none.
   MemberId successor() const;
 
  private:
@@ -91,16 +97,29 @@ class HandoverRule {
     Index match;
     Tick active_at = 0;
     std::optional<Tick> won_at;  // its last trial
-    bool runs_trials = true;     // as far as is known
+    bool won_quickly = false;
+    bool runs_trials = true;  // as far as is known
+  };
+  // Voters that run no trials show their disks by syncing an entry within an election timeout.
+  struct DiskTest {
+    Index entry;
+    std::optional<Tick> sent_at;  // none while the log lacks it
+    bool proposed = false;        // by this rule, since no client's came
   };
   // One write of this member's disk.
   struct Write {
     base::MonotonicTime id;
     Tick began_at = 0;
     // When the others first showed that their disks work, while this write was overdue.
-    std::optional<Tick> others_ahead_at;
-    // Voters that run no trials show that by syncing this entry.
-    std::optional<Index> test_entry;
+    std::optional<Tick> others_ahead_at = {};
+    std::optional<DiskTest> test = {};    // the latest
+    std::set<MemberId> passed_test = {};  // the latest that has a result for them
+  };
+  // Of the voters that run no trials.
+  enum class OlderQuorum : uint8_t {
+    kNone,
+    kPossible,  // with voters that the leader does not hear, which may be behind a broken link
+    kHeard,     // all that it needs have passed the test
   };
   // What a leader has seen in one term.
   struct Evidence {
@@ -122,11 +141,17 @@ class HandoverRule {
 
   void observe(const LeaderFacts& facts);
   void observe_voters(const LeaderFacts& facts);
-  bool choose_test_entry(const LeaderFacts& facts);
+  void observe_disk_test(const LeaderFacts& facts);
+  bool needs_test_entry(const LeaderFacts& facts);
+  uint64_t write_ticks() const;
+  bool write_is_overdue() const { return write_ticks() >= election_ticks_ / 2; }
   bool has_won_recently(MemberId voter) const;
-  bool older_voters_might_elect(size_t quorum) const;
+  bool has_won_quickly(MemberId voter) const;
+  bool disks_were_slow_recently() const;
+  OlderQuorum older_quorum(const LeaderFacts& facts) const;
   bool link_is_down() const;
   std::optional<HandoverDecision> continue_handover(const LeaderFacts& facts);
+  HandoverSituation situation(const LeaderFacts& facts) const;
   HandoverDecision decide(const LeaderFacts& facts);
   void begin_handover(const HandoverDecision& decision);
 

@@ -45,17 +45,18 @@ absl::Status StoredState::read_and_check(RecoveryReport& report) {
 }
 
 absl::Status StoredState::read_files(RecoveryReport& report) {
-  using State = bbolt::Reader::State;
+  using MetaPage = bbolt::Reader::State;
   if (plan_.base != RecoveryPlan::Base::kNothing) {
     const bool older = plan_.base == RecoveryPlan::Base::kOlderCheckpoint;
     KEELSON_RETURN_IF_ERROR(
-        open_checkpoint(parts_.directory.database(), older ? State::kOlder : State::kNewest));
+        open_checkpoint(parts_.directory.database(), older ? MetaPage::kOlder : MetaPage::kNewest));
   }
   KEELSON_RETURN_IF_ERROR(read_wal(report));
   // A received snapshot supersedes every base. The WAL is read again, from its index on.
   received_ = find_received();
   if (!received_) return absl::OkStatus();
-  KEELSON_RETURN_IF_ERROR(open_checkpoint(parts_.directory.received(*received_), State::kNewest));
+  KEELSON_RETURN_IF_ERROR(
+      open_checkpoint(parts_.directory.received(*received_), MetaPage::kNewest));
   return read_wal(report);
 }
 

@@ -8,7 +8,7 @@ namespace keelson::store {
 
 enum class InjectedDeadlock : uint8_t {
   kNone,
-  kEntriesWaitForMemory,    // no values are evicted while entries wait for that
+  kEntriesWaitForMemory,    // entries that wait for memory never notice that there is some
   kRequestWaitsForMemory,   // a request that waits for memory is forgotten
   kHashWaitsForRemoval,     // once a hash has yielded to a compaction, none starts again
   kInstallWaitsForReaders,  // the old state is awaited without a limit, but never released

@@ -97,12 +97,51 @@ TEST(HandoverRule, StaysInAStallOfAllDisksThatTheOthersLeaveFirst) {
 }
 
 TEST(HandoverRule, FallsSilentForVotersThatRunNoTrials) {
+  const auto silences = [](const std::function<void(LeaderFacts&)>& change) {
+    const auto facts = [&](uint64_t tick) {
+      LeaderFacts out = stalled(tick, TrialResult::kUnsupported);
+      out.clients_wait = true;
+      change(out);
+      return out;
+    };
+    return handovers(400, facts, HandoverAction::kBeSilent);
+  };
+  EXPECT_THAT(silences([](LeaderFacts&) {}), ElementsAre(22, 122, 222, 322));
+  const auto unheard = [](LeaderFacts& facts) { facts.voters[1] = {MemberId(3)}; };
+  EXPECT_THAT(silences(unheard), ElementsAre(46, 146, 346)) << "it may be frozen";
+  EXPECT_THAT(silences([](LeaderFacts& facts) { facts.pre_vote = false; }), IsEmpty());
+  const auto slow = [](LeaderFacts& facts) { facts.last = Index(facts.last.value() + 12); };
+  EXPECT_THAT(silences(slow), IsEmpty());
+}
+
+// The entry that tested the others' disks was the next slow write, without end.
+TEST(HandoverRule, ProposesNothingForASlowDisk) {
+  HandoverRule rule(10, 70);
+  LeaderFacts facts = stalled(0, TrialResult::kUnsupported);
+  facts.last = facts.commit;
+  for (int tick = 0; tick < 1000; ++tick) {
+    facts.saving_since = base::MonotonicTime{std::chrono::seconds(tick / 50)};
+    ASSERT_FALSE(rule.tick(facts).test_disks);
+  }
+}
+
+TEST(HandoverRule, AsksSlowDisksForFewTrials) {
+  HandoverRule rule(10, 70);
+  int asking = 0;
+  for (uint64_t tick = 0; tick < 100; ++tick) {
+    const TrialResult trial = tick == 20 ? TrialResult::kWonSlowly : TrialResult::kNone;
+    asking += rule.tick(stalled(tick, trial)).action == HandoverAction::kAskForTrials ? 1 : 0;
+  }
+  EXPECT_EQ(asking, 15);
+}
+
+TEST(HandoverRule, RisksASlowElectionOnlyOnceWritesHaveStopped) {
   const auto facts = [](uint64_t tick) {
-    LeaderFacts out = stalled(tick, TrialResult::kUnsupported);
-    out.clients_wait = true;
+    LeaderFacts out = stalled(tick / 30, TrialResult::kWonSlowly);
+    out.clients_wait = tick >= 500;
     return out;
   };
-  EXPECT_THAT(handovers(500, facts, HandoverAction::kBeSilent), ElementsAre(21, 121, 321));
+  EXPECT_THAT(handovers(510, facts), ElementsAre(500));
 }
 
 // The followers had synced the last entry just before the stall, and no other write came.

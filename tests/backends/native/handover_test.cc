@@ -26,6 +26,8 @@ struct Faults {
   std::array<Disk, 3> disks{};
   std::array<bool, 3> frozen{};
   std::array<bool, 3> link_down{};
+  base::Duration slow_sync = milliseconds(1200);
+  bool pre_vote = true;
 
   static constexpr int kCombinations = 27 * 8 * 8;
   static Faults number(int n) {
@@ -36,7 +38,7 @@ struct Faults {
     return out;
   }
   std::string text() const {
-    std::string out;
+    std::string out = absl::StrCat("slow is ", slow_sync / milliseconds(1), " ms; ");
     for (int i = 0; i < 3; ++i) {
       absl::StrAppend(&out, "member ", i, frozen[i] ? " frozen" : "",
                       disks[i] == Disk::kSlow ? " slow" : "",
@@ -77,14 +79,17 @@ struct Service {
 class FaultyCluster final : public NativeCluster {
  public:
   static constexpr base::Duration kLength = seconds(40);
-  static constexpr base::Duration kSlowSync = milliseconds(1200);
 
   // `older`: the followers run no trial elections.
   Service suffer(const Faults& faults, bool older) {
     // The segments bound the entries that wait for a stalled disk. Where only this leader can
     // serve, the end of that room would end the writes too, with or without a handover.
     if (!faults.followers_suffice()) segment_bytes_ = 256 << 10;
-    start_all(3);
+    for (int number = 1; number <= 3; ++number) {
+      native::NativeOptions with = options(number, 3);
+      with.pre_vote = faults.pre_vote;
+      start(number, std::move(with));
+    }
     EXPECT_TRUE(run_until([&] { return leader() != 0; }));
     const int first = leader();
     EXPECT_TRUE(propose(first, ++last_id_, "before"));
@@ -123,11 +128,12 @@ class FaultyCluster final : public NativeCluster {
     if (faults.link_down[i])
       network_.cut_link(id(numbers_[(i + 1) % 3]), id(numbers_[(i + 2) % 3]));
     if (older && i != 0) network_.make_older(id(numbers_[i]));
-    member(i).threads.is_blocked = [this, i, disk = faults.disks[i]](const std::string& worker) {
+    member(i).threads.is_blocked = [this, i, disk = faults.disks[i],
+                                    slow_sync = faults.slow_sync](const std::string& worker) {
       if (worker != "wal" || disk == Disk::kWell) return false;
       if (disk == Disk::kStalled) return true;
       const backends::LogStatus status = member(i).log->status();
-      return status.unsynced_for < kSlowSync;
+      return status.unsynced_for < slow_sync;
     };
   }
   void ask(Member& member) {
@@ -169,10 +175,16 @@ void check_combination(const Faults& faults, bool older) {
   if (older && stalls_unseen && !faults.syncs(0)) return;  // nothing could show that
   SCOPED_TRACE(faults.text() + (older ? "older followers" : ""));
   const Service service = FaultyCluster().suffer(faults, older);
+  // Whether slow disks could elect a leader cannot be shown then, so this one stays with its reads.
+  const bool slow_follower = faults.disks[1] == Disk::kSlow || faults.disks[2] == Disk::kSlow;
+  if ((older || !faults.pre_vote) && slow_follower && !faults.syncs(0)) {
+    EXPECT_TRUE(service.reads_at_end || !faults.old_leader_reads());
+    return;
+  }
   // A handover never ends a service that the cluster had. An election among slow disks takes
   // several of their syncs.
   const bool any_slow = std::ranges::count(faults.disks, Disk::kSlow) > 0;
-  const base::Duration longest_gap = any_slow ? seconds(15) : seconds(4);
+  const base::Duration longest_gap = seconds(4) + (any_slow ? 7 * faults.slow_sync : seconds(0));
   if (faults.old_leader_reads()) {
     EXPECT_TRUE(service.reads_at_end);
     EXPECT_LT(service.read_gap, longest_gap);
@@ -206,6 +218,18 @@ void check_all_combinations(bool older) {
 
 TEST(Handover, NeverEndsAServiceAndComesWheneverItRestoresWrites) {
   check_all_combinations(/*older=*/false);
+}
+
+// A grant of an earlier pre-vote ended each term just before the slow voter's vote arrived.
+TEST(Handover, TheSameHoldsBesideSyncsOfSeveralElectionTimeouts) {
+  for (const bool pre_vote : {true, false}) {
+    for (int sync = 1100; sync <= 2500; sync += 100) {
+      check_combination({.disks = {Disk::kStalled, Disk::kWell, Disk::kSlow},
+                         .slow_sync = milliseconds(sync),
+                         .pre_vote = pre_vote},
+                        /*older=*/false);
+    }
+  }
 }
 
 TEST(Handover, TheSameHoldsBesideMembersThatRunNoTrials) {

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "api/base/check.h"
-#include "api/base/injected_bug.h"
 #include "api/base/seconds.h"
 #include "api/base/status.h"
 #include "api/base/wake_batch.h"
@@ -22,6 +21,7 @@ namespace {
 constexpr size_t kMaxBatch = 512;
 constexpr size_t kRecoverySlice = 4096;  // of removal, while no request waits for the thread
 constexpr base::Duration kTick = std::chrono::milliseconds(500);  // as etcd's lease scan
+constexpr int kStarvedElectionTimeouts = 3;
 
 }  // namespace
 
@@ -81,16 +81,24 @@ base::Duration Applier::wait_for_memory() {
   KEELSON_CHECK(halt_.ok(), "a halted store waits for nothing");
   if (!renewals_wait_since_ && deps_.leases.renewals_need_applier())
     renewals_wait_since_ = env_.clock.now();
-  if (KEELSON_INJECTED(env_.options.injected_deadlock == InjectedDeadlock::kEntriesWaitForMemory))
-    return kTick;
   return run_periodic_work();
+}
+
+// A shorter wait only delays a renewal, which counts from its arrival (leases.h). A heavy load has
+// many such waits, and the lease of a dead client would last as long as the load.
+bool Applier::renewals_are_starved(base::MonotonicTime now) const {
+  if (!renewals_wait_since_) return false;
+  return now - *renewals_wait_since_ >= kStarvedElectionTimeouts * env_.options.election_timeout;
 }
 
 void Applier::end_wait_for_memory() {
   if (!renewals_wait_since_) [[likely]]
     return;
-  (void)deps_.progress.advance();  // what the watchdog has counted is a part of this wait
-  deps_.slot.writer().postpone_leases(env_.clock.now() - *renewals_wait_since_);
+  const base::MonotonicTime now = env_.clock.now();
+  if (renewals_are_starved(now)) {
+    (void)deps_.progress.advance();  // what the watchdog has counted is a part of this wait
+    deps_.slot.writer().postpone_leases(now - *renewals_wait_since_);
+  }
   renewals_wait_since_.reset();
 }
 
@@ -133,7 +141,7 @@ void Applier::tick(base::MonotonicTime now) {
   deps_.proposals.expire(now);
   deps_.barriers.expire(now);
   check_leader(now);
-  if (!renewals_wait_since_) deps_.leases.expire(now);
+  if (!renewals_are_starved(now)) deps_.leases.expire(now);
   deps_.leases.retry_all();
   deps_.removal.expire(now);
   deps_.quota.check_alarm();
@@ -156,7 +164,8 @@ void Applier::note_progress() {
   const base::Duration lost = deps_.progress.advance();
   if (lost == base::Duration(0)) [[likely]]
     return;
-  if (!renewals_wait_since_) deps_.slot.writer().postpone_leases(lost);
+  // Otherwise end_wait_for_memory() counts this time.
+  if (!renewals_are_starved(env_.clock.now())) deps_.slot.writer().postpone_leases(lost);
 }
 
 bool Applier::run_slice() {

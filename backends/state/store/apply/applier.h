@@ -81,8 +81,9 @@ class Applier {
   bool apply_now(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
   // Entries must wait until rounds without any have evicted values.
   bool needs_memory() KEELSON_APPLY_LOCKED { return halt_.ok() && deps_.eviction.must_wait(); }
-  // Such a round. Lease renewals wait behind the entries, so leases do not age until the next
-  // run_round(). Returns the time until the next round is due.
+  // Such a round. Lease renewals wait behind the entries. If that lasts so long that their
+  // clients give up, the whole wait does not count against any lease. Returns the time until the
+  // next round is due.
   base::Duration wait_for_memory() KEELSON_APPLY_LOCKED;
 
   bool is_learner() const { return learner_; }  // as published; thread-safe
@@ -94,6 +95,7 @@ class Applier {
   };
 
   base::Duration run_periodic_work() KEELSON_APPLY_LOCKED;
+  bool renewals_are_starved(base::MonotonicTime now) const KEELSON_APPLY_LOCKED;
   void end_wait_for_memory() KEELSON_APPLY_LOCKED;
   void apply_batch(std::vector<Work>& batch) KEELSON_APPLY_LOCKED;
   void apply(Work& work, base::MonotonicTime& now) KEELSON_APPLY_LOCKED;

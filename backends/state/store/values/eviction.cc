@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "api/base/injected_bug.h"
+
 namespace keelson::store {
 
 bool Eviction::run_slice() {
@@ -25,6 +27,9 @@ bool Eviction::crowds_responses(int64_t state_bytes) const {
 }
 
 bool Eviction::must_wait() {
+  if (KEELSON_INJECTED(env_.options.injected_deadlock == InjectedDeadlock::kEntriesWaitForMemory)) {
+    if (waiting_since_ && !deps_.member.stopped()) return true;
+  }
   if (!cache_is_full() && !waits_for_reader()) [[likely]] {
     waiting_since_.reset();
     return false;

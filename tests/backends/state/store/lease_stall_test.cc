@@ -44,6 +44,20 @@ TEST_P(LeaseDuringAStall, AgesOnlyWhileItCanBeRenewed) {
   EXPECT_FALSE(has_lease());
 }
 
+// Every wait was added to every lease, so one that nobody renewed outlasted a heavy load.
+TEST_P(LeaseDuringAStall, AgesThroughShortWaits) {
+  for (int wait = 0; wait < 7; ++wait) {
+    leader_->threads().is_blocked = [](const std::string& name) { return name == "checkpoint"; };
+    for (int i = 0; i < 2; ++i) {
+      leader_->store().propose(put_command("k", std::string(2000, 'v')), [](const auto&) {});
+      trio_.run_for(std::chrono::milliseconds(450));
+    }
+    leader_->threads().is_blocked = nullptr;
+    trio_.run_for(std::chrono::milliseconds(100));
+  }
+  EXPECT_FALSE(has_lease());
+}
+
 INSTANTIATE_TEST_SUITE_P(Alone, LeaseDuringAStall, testing::Bool());
 
 }  // namespace
