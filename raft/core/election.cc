@@ -134,7 +134,7 @@ void Raft::handle_vote_response(const Message& message) {
   const bool pre_vote = message.type == MessageType::kPreVoteResponse;
   switch (role()) {
     case Role::kFollower:
-      if (pre_vote) record_trial_response(message);
+      if (auto& trial = std::get<Follower>(role_).trial; trial && pre_vote) trial->record(message);
       return;
     case Role::kPreCandidate:
       if (message.reject) {

@@ -32,6 +32,7 @@
 #include "raft/core/output.h"
 #include "raft/core/progress.h"
 #include "raft/core/reads.h"
+#include "raft/core/trial.h"
 
 namespace keelson::core {
 
@@ -142,10 +143,6 @@ class Raft {
   const Progress* progress(MemberId member) const;
 
  private:
-  struct Trial {
-    Term asked_term;  // which tells its responses from those of earlier trials
-    std::set<MemberId> grants;
-  };
   struct Follower {
     std::optional<Trial> trial;
   };
@@ -221,9 +218,6 @@ class Raft {
   // --- membership.cc ---
   void handle_timeout_now(const Message& message);
   void maybe_send_timeout_now(Leader& leader);
-
-  // --- trial.cc ---
-  void record_trial_response(const Message& message);
 
   const Config config_;
   base::Random& random_;

@@ -13,21 +13,32 @@
 // pre-vote. A grant echoes the term, so each trial asks for another one. And the log claims to be
 // newer than any, because a transfer begins by completing the successor's log.
 
+#include "raft/core/trial.h"
+
 #include "raft/core/raft.h"
 
 namespace keelson::core {
+
+void Trial::record(const Message& response) {
+  if (!response.reject && response.term == asked_term_) grants_.insert(response.from);
+}
+
+// The leader is a voter too, so a quorum needs a grant, which proves this member's own sync.
+bool Trial::is_won(size_t quorum) const {
+  return !grants_.empty() && grants_.size() + 1 >= quorum;
+}
 
 bool Raft::run_trial() {
   Follower* follower = std::get_if<Follower>(&role_);
   if (follower == nullptr || leader_ == MemberId()) return false;
   if (!members_.is_voter(config_.self) || !can_campaign()) return false;
   // Beyond the next term, so that a late grant cannot pass for one in a real pre-vote.
-  if (!follower->trial) follower->trial = Trial{Term(term_.value() + 2 + trials_++), {}};
+  if (!follower->trial) follower->trial.emplace(Term(term_.value() + 2 + trials_++));
   output_.sync = true;
   for (const MemberId voter : members_.voters()) {
     if (voter == config_.self || voter == leader_) continue;
     Message request = make_message(MessageType::kPreVote, voter);
-    request.term = follower->trial->asked_term;
+    request.term = follower->trial->asked_term();
     request.log_term = term_.next();
     request.context = kTransferContext;
     send_after_save(std::move(request));
@@ -39,18 +50,10 @@ void Raft::end_trial() {
   if (Follower* follower = std::get_if<Follower>(&role_)) follower->trial.reset();
 }
 
-void Raft::record_trial_response(const Message& message) {
-  std::optional<Trial>& trial = std::get<Follower>(role_).trial;
-  if (!trial || message.reject) return;
-  if (message.term == trial->asked_term) trial->grants.insert(message.from);
-}
-
 bool Raft::won_trial() const {
   const Follower* follower = std::get_if<Follower>(&role_);
   if (follower == nullptr || !follower->trial) return false;
-  // The leader is a voter too, so a quorum needs a grant, which proves this member's own sync.
-  const size_t grants = follower->trial->grants.size();
-  return grants > 0 && grants + 1 >= members_.quorum();
+  return follower->trial->is_won(members_.quorum());
 }
 
 }  // namespace keelson::core
