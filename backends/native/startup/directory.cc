@@ -120,8 +120,11 @@ absl::Status Directory::lock(wal::Wal::Use use, std::vector<wal::HeldSegment>& h
     return absl::DataLossError("no write-ahead log segment found in " + log_);
   if (error.ok() && db_lock_ == nullptr && parts_.files.exists(database())) {
     absl::StatusOr<std::unique_ptr<base::File>> file = base::open_to_lock(parts_.files, database());
-    if (file.ok()) db_lock_ = *std::move(file);
-    error = db_lock_ != nullptr ? db_lock_->lock(base::LockKind::kFlock) : file.status();
+    error = file.status();
+    if (error.ok()) {
+      db_lock_ = *std::move(file);
+      error = db_lock_->lock(base::LockKind::kFlock);
+    }
   }
   return base::errno_of(error) == EWOULDBLOCK ? in_use_error() : error;
 }

@@ -332,7 +332,7 @@ Action WriterElection::withdraw() {
 // The member is Searching until it reports what has become of the head.
 Action WriterElection::create(const Observation& seen) {
   const Situation now{config_, memory_, seen};
-  const Claiming claim = now.claiming();
+  const Claiming& claim = now.claiming();
   Action action{
       .kind = Action::kCreate, .timeline = claim.timeline, .parent = parent_of_new_timeline(now)};
   if (timeline_undecided(now)) {
