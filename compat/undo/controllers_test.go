@@ -52,7 +52,10 @@ func startCluster(t *testing.T, store *harness.Server, apiServerFlags ...string)
 		code, response, err := api.Do(method, path, contentType, []byte(body))
 		return response, harness.Expect(err == nil && code < http.StatusMultipleChoices, "%s %s: %d %.500s %v", method, path, code, response, err)
 	}
-	return &Cluster{T: t, Store: store, Request: request, VolumeDir: "/mnt/volumes"}, api
+	c := &Cluster{T: t, Store: store, Request: request, VolumeDir: "/mnt/volumes"}
+	// kube-apiserver creates this only after it is ready, so it could pass for a change of the test's.
+	c.get(in("default", "services") + "/kubernetes")
+	return c, api
 }
 
 func startWithControllers(t *testing.T, kind harness.Kind) *Cluster {
