@@ -66,7 +66,7 @@ LeaderFacts Handover::take_facts() {
     if (id == raft.config().self) continue;
     const core::Progress* peer = raft.progress(id);
     KEELSON_CHECK(peer != nullptr, "a leader tracks every other voter");
-    facts.voters.push_back({id, peer->match(), peer->recently_active(),
+    facts.voters.push_back({id, peer->match(), is_connected(id),
                             std::exchange(trials_[id].result, TrialResult::kNone)});
   }
   return facts;
@@ -128,14 +128,17 @@ void Handover::on_trial(MemberId voter, Term term, const absl::Status& outcome) 
 
 // --- Links ---
 
-size_t Handover::count_connected_voters() const {
+bool Handover::is_connected(MemberId voter) const {
   const core::Raft& raft = parts_.node.raft();
-  const auto is_connected = [&](MemberId id) {
-    if (id == raft.config().self || parts_.network.active_since(id)) return true;
-    const core::Progress* peer = raft.progress(id);
-    return peer != nullptr && peer->recently_active();
-  };
-  return static_cast<size_t>(std::ranges::count_if(raft.members().voters(), is_connected));
+  if (voter == raft.config().self || parts_.network.active_since(voter)) return true;
+  const core::Progress* peer = raft.progress(voter);
+  return peer != nullptr && peer->recently_active();
+}
+
+size_t Handover::count_connected_voters() const {
+  const auto connected = [this](MemberId voter) { return is_connected(voter); };
+  return static_cast<size_t>(
+      std::ranges::count_if(parts_.node.raft().members().voters(), connected));
 }
 
 // While this leader lacks a voter, it asks the others how many they reach. That is only the motive

@@ -44,6 +44,7 @@ class Handover {
     TrialResult result = TrialResult::kNone;  // that the rule has not seen yet
   };
 
+  bool is_connected(MemberId voter) const;
   size_t count_connected_voters() const;
   LeaderFacts take_facts();
   void carry_out(const HandoverDecision& decision);

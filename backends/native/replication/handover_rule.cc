@@ -34,7 +34,7 @@ struct HandoverSituation {
   bool writes_go_on = false;  // none waits for this disk, and one has committed in time
   bool better_connected_is_quick = false;
   bool older_quorum_possible = false;
-  bool older_quorum_heard = false;
+  bool older_quorum_tested = false;
 };
 
 namespace {
@@ -44,9 +44,6 @@ constexpr uint64_t kUrgentStall = 2;
 constexpr uint64_t kLinkDownFor = 10;
 constexpr uint64_t kFirstRest = 10;
 constexpr uint64_t kLongestRest = 640;
-// etcd responds to nothing during a sync, and a slow one must not pass for a broken link.
-constexpr uint64_t kUnheardAfter = 3;
-constexpr uint64_t kDiskTestInterval = 2;
 constexpr uint64_t kSlowTrialInterval = 10;
 // For a successor that has all entries: it syncs its own vote before the leader hears of it.
 constexpr uint64_t kTimeToCampaign = 2;
@@ -96,8 +93,8 @@ bool better_connected_is_quick(const HandoverSituation& now) {
 bool older_quorum_possible(const HandoverSituation& now) {
   return now.older_quorum_possible;
 }
-bool older_quorum_heard(const HandoverSituation& now) {
-  return now.older_quorum_heard;
+bool older_quorum_tested(const HandoverSituation& now) {
+  return now.older_quorum_tested;
 }
 
 struct HandoverOutcome {
@@ -119,7 +116,7 @@ constexpr base::Case<HandoverSituation, HandoverOutcome> kHandoverCases[] = {
     {"writes have stopped", {stops_writes, has_successor}, kTransferForDisk},
     // This probably restores writes. But it pauses reads if it fails, so there is a rest.
     {"older voters, clients wait",
-     {stalls_clients, older_quorum_heard, had_shortest_rest},
+     {stalls_clients, older_quorum_tested, had_shortest_rest},
      kFallSilent},
     // No handover is due, and the syncs of further trials would delay the clients' writes.
     {"slow disks", {disks_were_slow, writes_go_on}, kGoOnServing},
@@ -162,7 +159,7 @@ HandoverDecision HandoverRule::tick(const LeaderFacts& facts) {
   if (decision.begins != HandoverCause::kNone) {
     begin_handover(decision);
   } else {
-    decision.test_disks = needs_test_entry(facts);
+    decision.test_disks = take_test_entry(facts);
   }
   return decision;
 }
@@ -194,63 +191,36 @@ void HandoverRule::observe(const LeaderFacts& facts) {
   }
 
   observe_voters(facts);
-  if (!write_is_overdue()) return;
-  observe_disk_test(facts);
-  if (evidence.write->others_ahead_at) return;
-  if (successor() != MemberId() || older_quorum(facts) != OlderQuorum::kNone)
-    evidence.write->others_ahead_at = now_;
+  if (write_is_overdue()) observe_overdue_write(facts);
 }
 
 void HandoverRule::observe_voters(const LeaderFacts& facts) {
   // Built anew, so that a member that is no voter any more is forgotten.
   std::map<MemberId, Voter> known = std::exchange(evidence_->voters, {});
   for (const VoterFacts& seen : facts.voters) {
-    const bool is_new = !known.contains(seen.id);
     Voter& voter = evidence_->voters[seen.id] = known[seen.id];
     voter.match = seen.match;
-    if (seen.active || is_new) voter.active_at = now_;
     if (seen.trial == TrialResult::kNone) continue;
-    voter.runs_trials = seen.trial != TrialResult::kUnsupported;
     voter.won_quickly = seen.trial == TrialResult::kWon;
     voter.won_at.reset();
     if (voter.won_quickly || seen.trial == TrialResult::kWonSlowly) voter.won_at = now_;
   }
 }
 
-void HandoverRule::observe_disk_test(const LeaderFacts& facts) {
-  KEELSON_CHECK(evidence_->write.has_value(), "disks are tested only during a write");
-  std::optional<DiskTest>& test = evidence_->write->test;
-  if (test && test->sent_at) {
-    // While no disk works, further entries would only pile up.
-    const auto has_entry = [&](const VoterFacts& voter) { return voter.match >= test->entry; };
-    const bool is_old = now_ - *test->sent_at >= kDiskTestInterval * election_ticks_;
-    if (is_old && std::ranges::any_of(facts.voters, has_entry)) test.reset();
-  }
-  // An earlier entry may be synced already, or nearly.
-  if (!test) test = DiskTest{facts.last.next(), {}};
-  if (!test->sent_at && facts.last >= test->entry) test->sent_at = now_;
-  if (!test->sent_at) return;
-  const uint64_t age = now_ - *test->sent_at;
-  if (age > election_ticks_) return;
-  for (const VoterFacts& voter : facts.voters) {
-    if (voter.match >= test->entry) {
-      evidence_->write->passed_test.insert(voter.id);
-    } else if (age == election_ticks_) {
-      evidence_->write->passed_test.erase(voter.id);
-    }
-  }
+void HandoverRule::observe_overdue_write(const LeaderFacts& facts) {
+  Write& write = *evidence_->write;
+  if (!write.older_voters) write.older_voters.emplace(election_ticks_);
+  write.older_voters->tick(facts);
+  const bool others_are_ahead = successor() != MemberId() || older_quorum() != OlderQuorum::kNone;
+  if (others_are_ahead && !write.others_ahead_at) write.others_ahead_at = now_;
 }
 
-bool HandoverRule::needs_test_entry(const LeaderFacts& facts) {
+bool HandoverRule::take_test_entry(const LeaderFacts& facts) {
   if (!write_is_overdue()) return false;
-  DiskTest& test = *evidence_->write->test;
-  if (test.sent_at || test.proposed) return false;
-  const auto runs_trials = [](const auto& each) { return each.second.runs_trials; };
-  if (std::ranges::all_of(evidence_->voters, runs_trials)) return false;
   // On a disk that is only slow, each such entry would be the next overdue write.
   const bool writes_wait = facts.clients_wait || facts.commit < facts.last;
-  test.proposed = writes_wait || write_ticks() >= request_ticks_;
-  return test.proposed;
+  if (!writes_wait && write_ticks() < request_ticks_) return false;
+  return evidence_->write->older_voters->take_missing_entry();
 }
 
 uint64_t HandoverRule::write_ticks() const {
@@ -297,22 +267,9 @@ MemberId HandoverRule::successor() const {
   return std::get<MemberId>(best);
 }
 
-HandoverRule::OlderQuorum HandoverRule::older_quorum(const LeaderFacts& facts) const {
-  // Without a pre-vote, a failed attempt would end this leader's term.
-  if (!facts.pre_vote || !evidence_->write) return OlderQuorum::kNone;
-  size_t heard = 0;
-  size_t unheard = 0;
-  bool has_candidate = false;
-  for (const auto& [id, voter] : evidence_->voters) {
-    if (now_ - voter.active_at > kUnheardAfter * election_ticks_) {
-      ++unheard;
-    } else if (evidence_->write->passed_test.contains(id)) {
-      ++heard;
-      if (!voter.runs_trials) has_candidate = true;
-    }
-  }
-  if (!has_candidate || heard + unheard < facts.quorum) return OlderQuorum::kNone;
-  return heard >= facts.quorum ? OlderQuorum::kHeard : OlderQuorum::kPossible;
+OlderQuorum HandoverRule::older_quorum() const {
+  if (!write_is_overdue()) return OlderQuorum::kNone;
+  return evidence_->write->older_voters->quorum();
 }
 
 // --- Decisions ---
@@ -340,9 +297,9 @@ HandoverSituation HandoverRule::situation(const LeaderFacts& facts) const {
   out.successor_is_quick = has_won_quickly(successor());
   out.disks_were_slow = disks_were_slow_recently();
   out.better_connected_is_quick = has_won_quickly(facts.better_connected);
-  const OlderQuorum older = older_quorum(facts);
+  const OlderQuorum older = older_quorum();
   out.older_quorum_possible = older != OlderQuorum::kNone;
-  out.older_quorum_heard = older == OlderQuorum::kHeard;
+  out.older_quorum_tested = older == OlderQuorum::kTested;
   return out;
 }
 

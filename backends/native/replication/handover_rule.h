@@ -5,8 +5,9 @@
 // what it can, unless the others have shown that they can do without it:
 //
 //   - A successor has won a trial election (raft/core/trial.cc). It gets the leadership.
-//   - etcd and earlier releases run no trials. If their disks are quick, the leader falls silent
-//     for a moment, so that they hold a real pre-vote. If that fails, it goes on leading.
+//   - etcd and earlier releases run no trials. If their disks are quick (older_voters.h), the
+//     leader falls silent for a moment, so that they hold a real pre-vote. If that fails, it goes
+//     on leading.
 //
 // Pure and not thread-safe. Time is counted in Raft's ticks, so a paused process gathers no
 // evidence.
@@ -15,43 +16,15 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <variant>
-#include <vector>
 
 #include "api/base/clock.h"
 #include "api/base/ids.h"
+#include "backends/native/replication/leader_facts.h"
+#include "backends/native/replication/older_voters.h"
 
 namespace keelson::native {
-
-enum class TrialResult : uint8_t {
-  kNone,
-  kWon,
-  kWonSlowly,    // after more than an election timeout, so the election would take as long
-  kLost,         // or the voter has not answered
-  kUnsupported,  // it is etcd, or an earlier release
-};
-
-// Another voter, as its leader sees it.
-struct VoterFacts {
-  MemberId id;
-  Index match = Index();
-  bool active = false;                     // see core::Progress::recently_active()
-  TrialResult trial = TrialResult::kNone;  // that has ended since the previous tick
-};
-
-struct LeaderFacts {
-  Term term = Term();
-  Index commit = Index();
-  Index last = Index();
-  std::optional<base::MonotonicTime> saving_since = {};  // identifies the write in progress
-  bool clients_wait = false;                             // for this member's disk
-  MemberId better_connected = MemberId();  // a voter that reaches more voters; 0 if none
-  size_t quorum = 0;
-  bool pre_vote = true;  // the members use it
-  std::vector<VoterFacts> voters = {};
-};
 
 enum class HandoverAction : uint8_t {
   kServe,
@@ -95,16 +68,8 @@ class HandoverRule {
   // What a leader knows of another voter.
   struct Voter {
     Index match;
-    Tick active_at = 0;
     std::optional<Tick> won_at;  // its last trial
     bool won_quickly = false;
-    bool runs_trials = true;  // as far as is known
-  };
-  // Voters that run no trials show their disks by syncing an entry within an election timeout.
-  struct DiskTest {
-    Index entry;
-    std::optional<Tick> sent_at;  // none while the log lacks it
-    bool proposed = false;        // by this rule, since no client's came
   };
   // One write of this member's disk.
   struct Write {
@@ -112,14 +77,7 @@ class HandoverRule {
     Tick began_at = 0;
     // When the others first showed that their disks work, while this write was overdue.
     std::optional<Tick> others_ahead_at = {};
-    std::optional<DiskTest> test = {};    // the latest
-    std::set<MemberId> passed_test = {};  // the latest that has a result for them
-  };
-  // Of the voters that run no trials.
-  enum class OlderQuorum : uint8_t {
-    kNone,
-    kPossible,  // with voters that the leader does not hear, which may be behind a broken link
-    kHeard,     // all that it needs have passed the test
+    std::optional<OlderVoters> older_voters = {};  // once it is overdue
   };
   // What a leader has seen in one term.
   struct Evidence {
@@ -141,14 +99,14 @@ class HandoverRule {
 
   void observe(const LeaderFacts& facts);
   void observe_voters(const LeaderFacts& facts);
-  void observe_disk_test(const LeaderFacts& facts);
-  bool needs_test_entry(const LeaderFacts& facts);
+  void observe_overdue_write(const LeaderFacts& facts);
+  bool take_test_entry(const LeaderFacts& facts);
   uint64_t write_ticks() const;
   bool write_is_overdue() const { return write_ticks() >= election_ticks_ / 2; }
   bool has_won_recently(MemberId voter) const;
   bool has_won_quickly(MemberId voter) const;
   bool disks_were_slow_recently() const;
-  OlderQuorum older_quorum(const LeaderFacts& facts) const;
+  OlderQuorum older_quorum() const;
   bool link_is_down() const;
   std::optional<HandoverDecision> continue_handover(const LeaderFacts& facts);
   HandoverSituation situation(const LeaderFacts& facts) const;

@@ -107,8 +107,10 @@ TEST(HandoverRule, FallsSilentForVotersThatRunNoTrials) {
     return handovers(400, facts, HandoverAction::kBeSilent);
   };
   EXPECT_THAT(silences([](LeaderFacts&) {}), ElementsAre(22, 122, 222, 322));
-  const auto unheard = [](LeaderFacts& facts) { facts.voters[1] = {MemberId(3)}; };
-  EXPECT_THAT(silences(unheard), ElementsAre(46, 146, 346)) << "it may be frozen";
+  const auto disconnected = [](LeaderFacts& facts) { facts.voters[1] = {MemberId(3)}; };
+  EXPECT_THAT(silences(disconnected), ElementsAre(22, 122, 322)) << "it may be frozen";
+  const auto in_a_sync = [](LeaderFacts& facts) { facts.voters[1].match = Index(); };
+  EXPECT_THAT(silences(in_a_sync), IsEmpty()) << "etcd then responds to nothing";
   EXPECT_THAT(silences([](LeaderFacts& facts) { facts.pre_vote = false; }), IsEmpty());
   const auto slow = [](LeaderFacts& facts) { facts.last = Index(facts.last.value() + 12); };
   EXPECT_THAT(silences(slow), IsEmpty());

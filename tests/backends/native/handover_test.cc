@@ -172,7 +172,8 @@ class FaultyCluster final : public NativeCluster {
 void check_combination(const Faults& faults, bool older) {
   if (faults.is_redundant()) return;
   const bool stalls_unseen = faults.hides_stalled_disk(1) || faults.hides_stalled_disk(2);
-  if (older && stalls_unseen && !faults.syncs(0)) return;  // nothing could show that
+  // The leader sees the same as if that disk were well, and then only its silence restores writes.
+  if (older && stalls_unseen && !faults.syncs(0)) return;
   SCOPED_TRACE(faults.text() + (older ? "older followers" : ""));
   const Service service = FaultyCluster().suffer(faults, older);
   // Whether slow disks could elect a leader cannot be shown then, so this one stays with its reads.
