@@ -124,7 +124,7 @@ node::DiskReport NativeLog::disk_report() const {
   node::DiskReport report;
   report.member = identity_.member;
   report.intact = damage_.get() == backends::Damage::kNone && !raft.paused;
-  report.has_spare_room = disk_.level() < DiskLevel::kScarce;
+  report.has_spare_room = disk_.has_spare_room();
   report.leads = raft.leader == identity_.member;
   report.blocked = raft.disk_full || disk_stalled();
   const bool could_lead = report.intact && !report.blocked;

@@ -68,6 +68,9 @@ class DiskLedger {
   // What further writes may take; negative once the reserve is in use.
   int64_t left() const;
   DiskLevel level() const;
+  // Whether this member would outlast a peer that runs out of space now. That is no level, because
+  // free pages do not count: a disk may be short and still have spare room.
+  bool has_spare_room() const { return left() >= 2 * scale_.reserve(); }
   const DiskScale& scale() const { return scale_; }
 
   // --- Other uses of the disk. These ask the file system, and may block. ---

@@ -10,7 +10,6 @@ DiskLevel disk_level(int64_t left, int64_t reusable, const DiskScale& scale) {
   // The gap to the level above keeps the alarm from flapping.
   if (left < scale.reserve() / 2) return DiskLevel::kLow;
   if (left + reusable < scale.margin()) return DiskLevel::kShort;
-  if (left < 2 * scale.reserve()) return DiskLevel::kScarce;
   // A full segment takes its successor's space at once.
   if (left < 3 * scale.segment) return DiskLevel::kTight;
   return DiskLevel::kAmple;

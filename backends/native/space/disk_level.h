@@ -12,8 +12,6 @@ enum class DiskLevel : uint8_t {
   kAmple,
   // The WAL takes as little space as it can, and checkpoints are recorded early and not paced.
   kTight,
-  // The member no longer tells its peers that it would outlast one that runs out of space now.
-  kScarce,
   // Compacted rows are removed even if that ends a snapshot, or tears a copy of the database file.
   kShort,
   // NOSPACE is not cleared. Optional rewrites give up, and space is reclaimed in small steps.

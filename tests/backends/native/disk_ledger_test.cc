@@ -59,6 +59,16 @@ TEST_F(DiskLedgerTest, AFileThatCannotGrowOutweighsTheFigures) {
   EXPECT_EQ(disk_space_of(ledger_.level()), DiskSpace::kExhausted);
 }
 
+// Otherwise one full member raises NOSPACE while the others could still take 48 MB of writes.
+TEST_F(DiskLedgerTest, AShortDiskMayHaveSpareRoom) {
+  ledger_.measure({});
+  const base::ByteAccount::Reservation first = ledger_.proposed().reserve(26 * kMegabyte);
+  EXPECT_EQ(ledger_.level(), DiskLevel::kShort);
+  EXPECT_TRUE(ledger_.has_spare_room());
+  const base::ByteAccount::Reservation second = ledger_.proposed().reserve(1);
+  EXPECT_FALSE(ledger_.has_spare_room());
+}
+
 TEST(DiskLevel, FallsAsSpaceReturns) {
   constexpr DiskScale kScale{.segment = 64, .slack = 24};
   const auto first_left_below = [&](DiskLevel level, int64_t reusable) {
@@ -71,7 +81,6 @@ TEST(DiskLevel, FallsAsSpaceReturns) {
   EXPECT_EQ(first_left_below(DiskLevel::kLow, 1000), 12);
   EXPECT_EQ(first_left_below(DiskLevel::kShort, 1000), 12);
   EXPECT_EQ(first_left_below(DiskLevel::kShort, 0), 64);
-  EXPECT_EQ(first_left_below(DiskLevel::kScarce, 1000), 48);
   EXPECT_EQ(first_left_below(DiskLevel::kTight, 1000), 192);
 }
 
