@@ -6,8 +6,9 @@ namespace keelson::base {
 class Requester {
  public:
   virtual ~Requester() = default;
-  // Whether it has stopped waiting. Thread-safe and non-blocking.
-  virtual bool cancelled() const = 0;
+  // Whether it has stopped waiting, and may have gone on as if the request had failed. Thread-safe
+  // and non-blocking.
+  virtual bool has_given_up() const = 0;
 };
 
 }  // namespace keelson::base

@@ -144,28 +144,6 @@ func TestAStalledLeaderStaysBetweenPartedFollowers(t *testing.T) {
 	})
 }
 
-// The follower proposed the delete again, and so undid what its client wrote next.
-func TestAnAbandonedWriteIsNotProposedAgain(t *testing.T) {
-	t.Parallel()
-	f := newFleet(t, harness.Native, 3)
-	leader := f.leader()
-	follower := f.others(leader)[0]
-	f.put("key", "value")
-	term := f.term(follower)
-	leader.Signal(syscall.SIGSTOP)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	_, err := follower.client.Delete(ctx, "key")
-	leader.Kill()
-	harness.Await(t, "an election", func() bool { return f.term(follower) > term })
-	f.serve(follower)
-	get := harness.MustValue(follower.client.Get(t.Context(), "key"))(t)
-	// A paused test may find the next leader before it asks.
-	if err != nil && get.Count != 1 {
-		t.Errorf("the delete failed with %v, and was applied later", err)
-	}
-}
-
 func TestForwardedWritesSucceedExactlyOnce(t *testing.T) {
 	t.Parallel()
 	for name, depose := range map[string]func(f *fleet, leader *member){

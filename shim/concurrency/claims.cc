@@ -85,12 +85,12 @@ void Claims::remove(const std::string& key, bool as_server, int attempts_left) {
     release(key);
   };
   etcdserverpb::TxnRequest txn = delete_if_created(key, claim.waiting);
-  if (!as_server) return claim.client->txn(txn, on_response);
+  if (!as_server) return claim.client->undo(txn, on_response);
   etcdserverpb::Compare& unshared = *txn.add_compare();
   unshared.set_key(key);
   unshared.set_target(etcdserverpb::Compare::VERSION);
   unshared.set_version(claim.joins);
-  claim.client->txn_as_server(txn, on_response);
+  claim.client->undo_as_server(txn, on_response);
 }
 
 void Claims::release(const std::string& key) {

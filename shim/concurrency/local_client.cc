@@ -31,6 +31,8 @@ class LocalClient::Request final : public transport::Call {
   std::optional<base::MonotonicTime> deadline() const override { return std::nullopt; }
   size_t queued_bytes() const override { return 0; }
   bool cancelled() const override { return false; }
+  // The store replies in that case too, with an error.
+  bool has_given_up() const override { return !is_undo && outer_->has_given_up(); }
   void send(base::Payload response) override { result_ = response.flatten(); }
   void finish(transport::Status status) override {
     if (done_ == nullptr) return;
@@ -44,6 +46,7 @@ class LocalClient::Request final : public transport::Call {
   const auth::Identity user;
   const model::Caller caller;
   model::RangeRequest range;
+  bool is_undo = false;  // set before it is sent
 
  private:
   const std::shared_ptr<base::Executor> worker_;
@@ -112,24 +115,35 @@ void LocalClient::range(const etcdserverpb::RangeRequest& request,
 
 void LocalClient::txn(const etcdserverpb::TxnRequest& request,
                       Callback<etcdserverpb::TxnResponse> done) {
-  const std::shared_ptr<Request> call = prepare(request, std::move(done));
-  if (!user_) return call_method("/etcdserverpb.KV/Txn", call);
-  propose_txn(call, *user_);
+  send_txn(prepare(request, std::move(done)));
 }
 
-void LocalClient::txn_as_server(const etcdserverpb::TxnRequest& request,
-                                Callback<etcdserverpb::TxnResponse> done) {
+void LocalClient::undo(const etcdserverpb::TxnRequest& request,
+                       Callback<etcdserverpb::TxnResponse> done) {
+  const std::shared_ptr<Request> call = prepare(request, std::move(done));
+  call->is_undo = true;
+  send_txn(call);
+}
+
+void LocalClient::undo_as_server(const etcdserverpb::TxnRequest& request,
+                                 Callback<etcdserverpb::TxnResponse> done) {
   // A user in the entry would end the anonymous access that --force-disable-auth can give.
   auth::Identity server;
   if (context_.store.auth_required())
     server = {.user = std::string(model::kRootUser), .auth_revision = model::kAnyAuthRevision};
-  propose_txn(prepare(request, std::move(done)), server);
+  const std::shared_ptr<Request> call = prepare(request, std::move(done));
+  call->is_undo = true;
+  propose_txn(call, server);
+}
+
+void LocalClient::send_txn(const std::shared_ptr<Request>& call) {
+  if (!user_) return call_method("/etcdserverpb.KV/Txn", call);
+  propose_txn(call, *user_);
 }
 
 void LocalClient::propose_txn(const std::shared_ptr<Request>& call, const auth::Identity& user) {
   model::Command command;
-  const std::string_view message =
-      rpc::init_command(command, *call, user, std::move(call->message));
+  const std::string_view message = rpc::init_command(command, call, user, std::move(call->message));
   KEELSON_CHECK(model::decode(message, command.body.emplace<model::TxnRequest>()),
                 "Protobuf encoded the request");
   context_.store.propose(std::move(command), on_reply(call));

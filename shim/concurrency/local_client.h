@@ -42,9 +42,12 @@ class LocalClient {
 
   void range(const etcdserverpb::RangeRequest& request, Callback<etcdserverpb::RangeResponse> done);
   void txn(const etcdserverpb::TxnRequest& request, Callback<etcdserverpb::TxnResponse> done);
-  // Needs no permission, so it is only for undoing what the call itself has written.
-  void txn_as_server(const etcdserverpb::TxnRequest& request,
-                     Callback<etcdserverpb::TxnResponse> done);
+  // A transaction that takes back what the call itself has written. Unlike the other writes, it is
+  // still wanted once the caller has given up.
+  void undo(const etcdserverpb::TxnRequest& request, Callback<etcdserverpb::TxnResponse> done);
+  // The same, but it needs no permission.
+  void undo_as_server(const etcdserverpb::TxnRequest& request,
+                      Callback<etcdserverpb::TxnResponse> done);
   void remove(const std::string& key, Callback<etcdserverpb::DeleteRangeResponse> done);
   void grant(int64_t ttl_seconds, Callback<etcdserverpb::LeaseGrantResponse> done);
 
@@ -54,6 +57,7 @@ class LocalClient {
   template <class Response>
   std::shared_ptr<Request> prepare(const google::protobuf::Message& message,
                                    Callback<Response> done);
+  void send_txn(const std::shared_ptr<Request>& call);
   void propose_txn(const std::shared_ptr<Request>& call, const auth::Identity& user);
   void call_method(std::string_view path, const std::shared_ptr<Request>& request);
   base::Done<model::Reply> on_reply(std::shared_ptr<Request> request);

@@ -36,7 +36,7 @@ void propose_auth(ServiceContext& context, CallPtr call, AuthKind kind, std::str
     return fail(*call, Error::kUserEmpty);
   }
   model::Command command;
-  const std::string_view stored = init_command(command, *call, identity, std::move(message));
+  const std::string_view stored = init_command(command, call, identity, std::move(message));
   command.body = model::AuthRequest{kind, stored};
   context.store.propose(std::move(command), [&context, call = std::move(call)](model::Reply reply) {
     answer(*call, context, std::move(reply));

@@ -26,13 +26,14 @@ auth::Identity identify(const ServiceContext& context, const transport::Call& ca
   return {.error = context.store.auth_required() ? model::Error::kUserEmpty : model::Error::kNone};
 }
 
-std::string_view init_command(model::Command& command, const transport::Call& call,
+std::string_view init_command(model::Command& command, const transport::CallPtr& call,
                               const auth::Identity& identity, std::string&& message) {
   const size_t size = message.size();
   command.storage = std::make_unique<std::string>(std::move(message));
   if (!identity.user.empty()) command.storage->append(identity.user);
   const std::string_view stored = *command.storage;
-  command.caller = identity.caller(&call.peer());
+  command.requester = call;
+  command.caller = identity.caller(&call->peer());
   command.caller.user = stored.substr(size);
   return stored.substr(0, size);
 }

@@ -19,9 +19,9 @@ auth::Credentials credentials_of(const transport::Call& call);
 auth::Identity identify(const ServiceContext& context, const transport::Call& call,
                         auth::Requirement requirement = auth::Requirement::kUser);
 
-// Sets the command's caller and storage, and returns the stored message. The command does not
-// refer to `identity`, but `call` must outlive it.
-std::string_view init_command(model::Command& command, const transport::Call& call,
+// Sets the command's caller, requester and storage, and returns the stored message. The command
+// does not refer to `identity`.
+std::string_view init_command(model::Command& command, const transport::CallPtr& call,
                               const auth::Identity& identity, std::string&& message);
 
 }  // namespace keelson::rpc

@@ -49,6 +49,7 @@ Error check_downgrade(ServiceContext& context, const Version& target) {
 
 void propose_downgrade(ServiceContext& context, CallPtr call, const std::optional<Version>& to) {
   model::Command command;
+  command.requester = call;
   // A cancel keeps the target, which etcd ignores: it tells the leader to restore the version.
   command.storage =
       std::make_unique<std::string>(to ? to->text() : context.cluster.downgrade().target);

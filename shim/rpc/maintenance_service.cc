@@ -53,7 +53,7 @@ void alarm(ServiceContext& context, CallPtr call, const pb::AlarmRequest& reques
   model::Command command;
   command.body = model::AlarmRequest{static_cast<model::AlarmAction>(request.action()),
                                      MemberId(request.memberid()), type};
-  init_command(command, *call, identity, "");
+  init_command(command, call, identity, "");
   if (command.caller.user.empty()) command.caller.user = model::kAlarmOfAnonymousUser;
   context.store.propose(std::move(command), [&context, call](model::Reply reply) {
     answer(*call, context, std::move(reply));

@@ -121,7 +121,6 @@ struct WaitingRange {
 }  // namespace
 
 void schedule_command(ServiceContext& context, transport::CallPtr call, model::Command&& command) {
-  command.requester = call;
   // These free space, and a physical compaction takes long by itself.
   if (std::holds_alternative<model::CompactionRequest>(command.body) ||
       std::holds_alternative<model::LeaseRevokeRequest>(command.body))

@@ -37,7 +37,7 @@ template <class Request, model::Error (*Check)(const Request&, const ServiceCont
 void propose(ServiceContext& context, transport::CallPtr call, std::string message,
              const auth::Identity& identity) {
   model::Command command;
-  const std::string_view stored = init_command(command, *call, identity, std::move(message));
+  const std::string_view stored = init_command(command, call, identity, std::move(message));
   Request& request = command.body.emplace<Request>();
   if (!model::decode(stored, request)) {
     return fail(*call, model::Error::kMalformedRequest);

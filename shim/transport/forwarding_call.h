@@ -33,6 +33,7 @@ class ForwardingCall : public Call {
   }
   size_t queued_bytes() const override { return inner_->queued_bytes(); }
   bool cancelled() const override { return inner_->cancelled(); }
+  bool has_given_up() const override { return inner_->has_given_up(); }
 
  protected:
   Call& inner() const { return *inner_; }

@@ -74,7 +74,8 @@ class Call : public base::Requester {
   virtual size_t queued_bytes() const = 0;
   // The call is over: answered, or the peer is gone, the deadline passed, the call was reset.
   // Answers are pointless then, and are dropped.
-  bool cancelled() const override = 0;
+  virtual bool cancelled() const = 0;
+  bool has_given_up() const override { return cancelled(); }
 };
 using CallPtr = std::shared_ptr<Call>;
 

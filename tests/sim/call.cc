@@ -13,7 +13,7 @@ using CallKind = Call::Kind;
 // A copy of the call, which the command points into. An entry may be applied after its timeout.
 struct KeptCall final : base::Requester {
   explicit KeptCall(Call original) : call(std::move(original)) {}
-  bool cancelled() const override { return *call.cancelled; }
+  bool has_given_up() const override { return *call.cancelled; }
   const Call call;
 };
 

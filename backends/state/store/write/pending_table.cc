@@ -32,7 +32,7 @@ bool PendingTable::is_awaited(backends::ProposalId id) const {
   if (id < first_ || id - first_ >= slots_.size()) return false;
   const std::optional<Pending>& entry = slots_[id - first_];
   if (!entry) return false;
-  return entry->command.requester == nullptr || !entry->command.requester->cancelled();
+  return entry->command.requester == nullptr || !entry->command.requester->has_given_up();
 }
 
 void PendingTable::drop_front() {
