@@ -78,8 +78,9 @@ Duration Executor::step(size_t worker) {
   if (held_back > Duration::zero() && !queue_.front().urgent) return go_idle(worker, held_back);
   Queued next = take_next();
   ++running_;
-  // This job may take long. Another worker has to start the rest, or to watch their delays.
-  if (!queue_.empty() || !delayed_.empty()) {
+  // This job may take long, so another worker has to watch the delays. Each job in the queue has
+  // had its own wake-up.
+  if (!delayed_.empty()) {
     if (Worker* idle = take_idle_worker()) idle->wake();
   }
   lock.unlock();
@@ -97,8 +98,10 @@ Duration Executor::go_idle(size_t worker, Duration held_back) {
 }
 
 void Executor::queue_due_jobs() {
-  while (!delayed_.empty() && delayed_.begin()->first <= clock_.now())
+  while (!delayed_.empty() && delayed_.begin()->first <= clock_.now()) {
     queue_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
+    if (Worker* idle = take_idle_worker()) idle->wake();
+  }
 }
 
 Executor::Queued Executor::take_next() {
