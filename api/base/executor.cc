@@ -37,7 +37,7 @@ bool Executor::post(const Schedule& schedule, Job job) {
     queue_.push_back(std::move(queued));
   }
   if (unfinished() > workers_.size() && workers_.size() < options_.max_threads) add_worker();
-  if (Worker* idle = take_idle_worker()) idle->wake();
+  wake_idle_worker();
   return true;
 }
 
@@ -48,11 +48,10 @@ void Executor::add_worker() {
 }
 
 // The one that became idle last, whose caches are warmest.
-Worker* Executor::take_idle_worker() {
-  if (idle_.empty()) return nullptr;
-  Worker* worker = workers_[idle_.back()].get();
+void Executor::wake_idle_worker() {
+  if (idle_.empty()) return;
+  workers_[idle_.back()]->wake();
   idle_.pop_back();
-  return worker;
 }
 
 void Executor::stop() {
@@ -80,9 +79,7 @@ Duration Executor::step(size_t worker) {
   ++running_;
   // This job may take long, so another worker has to watch the delays. Each job in the queue has
   // had its own wake-up.
-  if (!delayed_.empty()) {
-    if (Worker* idle = take_idle_worker()) idle->wake();
-  }
+  if (!delayed_.empty()) wake_idle_worker();
   lock.unlock();
   call(std::move(next.job), has_passed(next.deadline) ? JobStatus::kExpired : JobStatus::kRun);
   lock.lock();
@@ -100,7 +97,7 @@ Duration Executor::go_idle(size_t worker, Duration held_back) {
 void Executor::queue_due_jobs() {
   while (!delayed_.empty() && delayed_.begin()->first <= clock_.now()) {
     queue_.push_back(std::move(delayed_.extract(delayed_.begin()).mapped()));
-    if (Worker* idle = take_idle_worker()) idle->wake();
+    wake_idle_worker();
   }
 }
 

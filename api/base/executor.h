@@ -81,7 +81,7 @@ class Executor {
   Duration go_idle(size_t worker, Duration held_back) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void queue_due_jobs() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void add_worker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Worker* take_idle_worker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void wake_idle_worker() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Queued take_next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void call(Job job, JobStatus status) const;
   bool has_passed(std::optional<MonotonicTime> time) const { return time && clock_.now() > *time; }
