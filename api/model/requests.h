@@ -182,6 +182,8 @@ struct Command {
   // The client's call, which the log does not store. Null: the command is wanted until it times
   // out.
   std::shared_ptr<const base::Requester> requester = nullptr;
+
+  bool is_abandoned() const { return requester != nullptr && requester->has_given_up(); }
 };
 
 }  // namespace keelson::model

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
@@ -25,6 +26,7 @@ func writesOfEachService(t *testing.T, m *member) map[string]abandonedWrite {
 	harness.MustValue(m.client.RoleAdd(ctx, "reader"))(t)
 	elections := harness.Concurrency{Conn: harness.MustDial(t, m.Server)}
 	won := harness.MustValue(elections.Campaign(ctx, "job", 0, "first"))(t).Leader
+	maintenance := pb.NewMaintenanceClient(elections.Conn)
 	return map[string]abandonedWrite{
 		"delete": {
 			func(ctx context.Context) error { _, err := m.client.Delete(ctx, "key"); return err },
@@ -46,6 +48,20 @@ func writesOfEachService(t *testing.T, m *member) map[string]abandonedWrite {
 			func(ctx context.Context) error { _, err := elections.Proclaim(ctx, won, "second"); return err },
 			func() bool { return string(harness.MustValue(elections.Leader(ctx, "job"))(t).Kv.Value) == "second" },
 		},
+		"alarm": {
+			func(ctx context.Context) error {
+				_, err := maintenance.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE})
+				return err
+			},
+			func() bool { return len(harness.MustValue(m.client.AlarmList(ctx))(t).Alarms) > 0 },
+		},
+		"downgrade": {
+			func(ctx context.Context) error {
+				_, err := m.client.Downgrade(ctx, clientv3.DowngradeEnable, "3.6")
+				return err
+			},
+			func() bool { return harness.MustValue(m.status())(t).DowngradeInfo.GetEnabled() },
+		},
 	}
 }
 
@@ -66,6 +82,7 @@ func TestAnAbandonedWriteIsNotProposedAgain(t *testing.T) {
 	f := newFleet(t, harness.Native, 3)
 	leader := f.leader()
 	follower := f.others(leader)[0]
+	f.awaitVersion("3.7.0") // or a downgrade is refused before it is proposed
 	writes := writesOfEachService(t, follower)
 	// Only these count, since a paused test may find the next leader before it asks.
 	var failed sync.Map

@@ -31,8 +31,7 @@ bool PendingTable::is_awaited(backends::ProposalId id) const {
   const base::Lock lock(mutex_);
   if (id < first_ || id - first_ >= slots_.size()) return false;
   const std::optional<Pending>& entry = slots_[id - first_];
-  if (!entry) return false;
-  return entry->command.requester == nullptr || !entry->command.requester->has_given_up();
+  return entry && !entry->command.is_abandoned();
 }
 
 void PendingTable::drop_front() {

@@ -40,8 +40,7 @@ void Proposals::propose(model::Command command, base::Done<model::Reply> done, T
   KEELSON_CHECK(done != nullptr, "a proposal has a callback");
   // It may have waited for a leader before it came here, as for a read barrier. Its client may have
   // written the opposite through another member since.
-  if (command.requester != nullptr && command.requester->has_given_up())
-    return respond(done, model::Error::kCanceled);
+  if (command.is_abandoned()) return respond(done, model::Error::kCanceled);
   std::vector<backends::Proposal> one(1);
   backends::Proposal& proposal = one.front();
   proposal.only_in = only_in;
