@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "api/base/bytes.h"
+#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/native/repair/known_peers.h"
 
@@ -15,8 +16,7 @@ namespace {
 // Searches without a result, a second apart, before the alarm. Later ones come less often.
 constexpr int kSearchesBeforeAlarm = 5;
 constexpr base::Duration kLateSearchInterval = std::chrono::seconds(10);
-// After so many failed fetches the member serves again for a while. It may then campaign, which a
-// healthy peer with a shorter log depends on.
+// After so many failed fetches the member serves its intact keys again for a while.
 constexpr int kMaxFailures = 6;
 constexpr base::Duration kRestAfterFailures = std::chrono::seconds(30);
 constexpr base::Duration kFirstRetryDelay = std::chrono::milliseconds(200);
@@ -45,6 +45,13 @@ absl::Status Repair::step(Index applied) {
     finish();
     return absl::OkStatus();
   }
+  if (paused()) {
+    observe_leader();
+    if (must_end_pause(pause_facts())) {
+      end_pause_for_election();
+      return absl::OkStatus();
+    }
+  }
   switch (parts_.fetch.phase()) {
     case StateFetch::Phase::kIdle:
       if (now() >= next_attempt_) begin_attempt();
@@ -69,6 +76,32 @@ absl::Status Repair::step(Index applied) {
       break;
   }
   return absl::OkStatus();
+}
+
+void Repair::observe_leader() {
+  if (knows_leader()) {
+    leader_lost_at_.reset();
+  } else if (!leader_lost_at_) {
+    leader_lost_at_ = now();
+  }
+}
+
+PauseFacts Repair::pause_facts() const {
+  const core::Raft& raft = parts_.node.raft();
+  return {.election_timeout = parts_.options.election_timeout,
+          .without_leader = now() - leader_lost_at_.value_or(now()),
+          .is_voter = raft.members().is_voter(raft.config().self),
+          .has_database_file = !discarded_};
+}
+
+void Repair::end_pause_for_election() {
+  const base::Duration rest =
+      rest_after_ended_pause(parts_.options.election_timeout, ended_pauses_);
+  ++ended_pauses_;
+  KEELSON_LOG(parts_.system.logger, kWarn,
+              "postponing the repair of the database file, because the cluster has no leader",
+              {"next-repair-in", rest});
+  serve_again_for(rest);
 }
 
 void Repair::begin_attempt() {
@@ -98,7 +131,7 @@ void Repair::on_no_peer() {
   if (searches_ + 1 == kSearchesBeforeAlarm && parts_.database.verifying())
     return retry_after(std::chrono::seconds(1));
   parts_.database.request_verification();
-  searches_ = parts_.node.raft().leader() == MemberId() ? 0 : searches_ + 1;
+  searches_ = knows_leader() ? searches_ + 1 : 0;
   if (searches_ == kSearchesBeforeAlarm) {
     parts_.damage.set(Damage::kUnrepairable);
     KEELSON_LOG(parts_.system.logger, kError, "cannot repair the database file",
@@ -111,7 +144,11 @@ void Repair::on_no_peer() {
 void Repair::request_state() {
   searches_ = 0;
   parts_.damage.set(Damage::kRepairing);
-  if (!paused()) pause();
+  if (!paused()) {
+    // The election that is under way may need this member.
+    if (!knows_leader()) return retry_after(std::chrono::seconds(1));
+    pause();
+  }
   if (withheld_->committed() > withheld_->delivered()) {
     commit_deadline_.reset();
     return parts_.fetch.request(*parts_.network, withheld_->delivered().next());
@@ -164,10 +201,15 @@ void Repair::retry(const absl::Status& error) {
   failures_ = std::min(failures_ + 1, kMaxFailures);
   if (failures_ < kMaxFailures) return retry_after(kFirstRetryDelay * (1 << (failures_ - 1)));
   if (discarded_) return retry_after(kRestAfterFailures);
+  serve_again_for(kRestAfterFailures);
+}
+
+void Repair::serve_again_for(base::Duration rest) {
+  KEELSON_CHECK(paused() && !discarded_, "a pause ends early only with the old database file");
   failures_ = 0;
   catching_up_ = true;
   parts_.database.suspend(false);
-  retry_after(kRestAfterFailures);
+  retry_after(rest);
 }
 
 void Repair::retry_after(base::Duration delay) {
@@ -194,6 +236,7 @@ void Repair::pause() {
   withheld_.emplace(wal::EntryReader(parts_.system.files, parts_.directory.log(), {}),
                     parts_.encryption, parts_.members, parts_.node.raft().applied_index());
   paused_ = true;
+  leader_lost_at_.reset();
   parts_.database.suspend(true);
   parts_.node.set_ineligible(true);
   parts_.on_pause_changed();
@@ -210,7 +253,7 @@ void Repair::resume() {
 void Repair::finish() {
   parts_.damage.set(Damage::kNone);
   damaged_generation_.reset();
-  searches_ = failures_ = 0;
+  searches_ = failures_ = ended_pauses_ = 0;
   discarded_ = false;
   retry_after(base::Duration::zero());
 }

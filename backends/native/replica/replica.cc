@@ -53,7 +53,7 @@ Replica::Replica(const ReplicaParts& parts, ReplicaChannel& channel, ReplicaStar
                  [this] { parts_.checkpointer.released(); }}),
       snapshots_(parts_, peers_, node_, catch_up_),
       leadership_(parts_, members_, peers_, node_, channel.inbox),
-      repair_({parts.system, parts.metrics, parts.directory, parts.encryption,
+      repair_({parts.options, parts.system, parts.metrics, parts.directory, parts.encryption,
                parts.database_writer, parts.damage, parts.fetch, node_, start.network, members_,
                parts.listener,
                [this](const core::Snapshot& snapshot, LogMembers& members) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "backends/native/repair/pause_rule.h"
 #include "tests/backends/state/store/trio.h"
 #include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
@@ -44,6 +45,99 @@ TEST(Repair, TwoDamagedMembersKeepVotingAndAppending) {
   trio.network.hold_snapshots(false);
   ASSERT_TRUE(trio.run_until([&] { return trio.repaired(first) && trio.repaired(second); }));
   trio.expect_healthy();
+}
+
+// Returns once the healthy member lacks a committed entry, so that the others refuse it their
+// votes.
+void leave_behind(Trio& trio, int healthy) {
+  const MemberId id = trio.members[healthy]->log().identity().member;
+  trio.network.filter = [id](const core::Message& message) {
+    return message.to != id || message.type != core::MessageType::kAppend;
+  };
+  ASSERT_TRUE(trio.put("the healthy member lacks this", "value"));
+}
+
+// Runs for `time`, and returns how much of it passed without a leader.
+base::Duration time_without_leader(Trio& trio, base::Duration time) {
+  base::Duration sum{};
+  base::MonotonicTime last = trio.clock.now();
+  trio.run_until(
+      [&] {
+        if (trio.leader() < 0) sum += trio.clock.now() - last;
+        last = trio.clock.now();
+        return false;
+      },
+      time);
+  return sum;
+}
+
+TEST(Repair, TwoDamagedMembersDoNotBlockTheElectionBesideAPeerThatIsBehind) {
+  Trio trio;
+  const int first = trio.leader(), second = (first + 1) % 3, healthy = (first + 2) % 3;
+  leave_behind(trio, healthy);
+  trio.damage_running(first);
+  trio.damage_running(second);
+  ASSERT_TRUE(trio.run_until([&] { return trio.leader() < 0; }));
+  trio.network.filter = nullptr;
+  EXPECT_LT(time_without_leader(trio, seconds(20)), seconds(7));
+  EXPECT_TRUE(trio.repaired(first));
+  EXPECT_TRUE(trio.repaired(second));
+  trio.expect_healthy();
+}
+
+TEST(Repair, ATransferGivesWayToAnElectionThatNeedsThisMember) {
+  Trio trio;
+  const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
+  trio.network.hold_snapshots(true);
+  trio.damage_running(damaged);
+  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  leave_behind(trio, healthy);
+  trio.members[lost].reset();
+  trio.network.filter = nullptr;
+  ASSERT_TRUE(trio.run_until([&] { return trio.leader() == damaged; }, seconds(8)));
+  EXPECT_TRUE(trio.put("meanwhile", "value"));
+  trio.network.hold_snapshots(false);
+  ASSERT_TRUE(trio.run_until([&] { return trio.repaired(damaged); }));
+  ASSERT_OK(trio.start(lost));
+  trio.expect_healthy();
+}
+
+TEST(Repair, ATransferOutlastsAnElectionAmongTheOthers) {
+  Trio trio;
+  const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
+  trio.network.hold_snapshots(true);
+  trio.damage_running(damaged);
+  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  trio.members[lost].reset();
+  trio.run_for(seconds(20));
+  EXPECT_EQ(trio.leader(), healthy);
+  EXPECT_EQ(trio.network.held_snapshots(), 1u) << "the member has asked for the state again";
+  trio.network.hold_snapshots(false);
+  EXPECT_TRUE(trio.run_until([&] { return trio.repaired(damaged); }, seconds(1)));
+}
+
+TEST(Repair, PausesThatCostTheLeaderBecomeRare) {
+  Trio trio;
+  const int first = trio.leader(), second = (first + 1) % 3, healthy = (first + 2) % 3;
+  leave_behind(trio, healthy);
+  trio.damage_running(first);
+  trio.damage_running(second);
+  trio.run_for(std::chrono::minutes(6));
+  EXPECT_LT(time_without_leader(trio, std::chrono::minutes(5)), seconds(15));
+}
+
+TEST(Repair, OnlyAMemberThatCouldLeadEndsItsPause) {
+  const native::PauseFacts overdue{.election_timeout = seconds(1),
+                                   .without_leader = seconds(3),
+                                   .is_voter = true,
+                                   .has_database_file = true};
+  EXPECT_TRUE(native::must_end_pause(overdue));
+  native::PauseFacts learner = overdue;
+  learner.is_voter = false;
+  EXPECT_FALSE(native::must_end_pause(learner));
+  native::PauseFacts without_file = overdue;
+  without_file.has_database_file = false;
+  EXPECT_FALSE(native::must_end_pause(without_file));
 }
 
 TEST(Repair, WithoutAHealthyPeerTheAlarmIsRaisedAndIntactKeysAreServed) {
