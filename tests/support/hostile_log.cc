@@ -377,6 +377,11 @@ void HostileLog::begin_term() {
   if (!options_.leaderless) commit_empty();
 }
 
+void HostileLog::interrupt_term() {
+  listener_->on_leadership({MemberId(), false, term_});
+  listener_->on_leadership({options_.member, true, term_});
+}
+
 void HostileLog::commit_empty() {
   Entry empty;
   empty.kind = backends::EntryKind::kEmpty;

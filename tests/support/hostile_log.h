@@ -98,6 +98,8 @@ class HostileLog final : public backends::Log, public backends::SharedDatabase {
   void commit_empty();
   // This member is elected once more, with no gap; without a leader, there was a gap in progress.
   void begin_term();
+  // It reports no leader, and then leads again in the same term, as after a failed handover.
+  void interrupt_term();
 
   // What is committed now. REQUIRES: no step is going on.
   const std::vector<Entry>& history() const { return history_; }

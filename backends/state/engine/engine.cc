@@ -105,8 +105,9 @@ std::vector<ExpiredLease> Engine::expired_leases(base::MonotonicTime now, size_t
                                                  base::Duration retry) {
   return state_->machine->leases().expired(now, max, retry);
 }
-void Engine::rearm_leases(base::MonotonicTime now, base::Duration extension) {
-  state_->machine->leases().rearm(now, extension);
+void Engine::rearm_leases(base::MonotonicTime now, base::Duration extension,
+                          LeaseProposals proposals) {
+  state_->machine->leases().rearm(now, extension, proposals);
 }
 void Engine::postpone_leases(base::Duration delay) {
   state_->machine->leases().postpone(delay);

@@ -71,6 +71,9 @@ struct ExpiredLease {
   Index renewal;  // its last one; see model::LeaseExpireRequest
 };
 
+// Whether the revokes and lease checkpoints that this member has proposed may yet be applied.
+enum class LeaseProposals : uint8_t { kSettled, kPending };
+
 // What a renewal met; see Engine::renew_lease().
 struct LeaseRenewal {
   int64_t ttl = -1;           // seconds, as granted; -1: there is no such lease
@@ -137,8 +140,9 @@ class Engine {
   std::vector<ExpiredLease> expired_leases(base::MonotonicTime now, size_t max,
                                            base::Duration retry);
   // Re-arms every deadline to the full TTL plus `extension` (new leader, gap in the log's
-  // progress).
-  void rearm_leases(base::MonotonicTime now, base::Duration extension);
+  // progress). A lease whose revoke may be pending stays expired.
+  void rearm_leases(base::MonotonicTime now, base::Duration extension,
+                    LeaseProposals proposals = LeaseProposals::kSettled);
   // Moves every deadline `delay` later.
   void postpone_leases(base::Duration delay);
   // See LeaseTable::begin_checkpoint().

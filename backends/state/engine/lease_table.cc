@@ -70,6 +70,7 @@ void LeaseTable::revoke(LeaseId id, Index index) {
   key_set_bytes_ -= footprint(it->second.keys);
   leases_.erase(it);
   proposed_.erase(key_of(id));
+  revoking_.erase(key_of(id));
   tidy_queue();
 }
 
@@ -96,6 +97,7 @@ std::optional<int64_t> LeaseTable::keep_alive(LeaseId id, Index index, base::Mon
   lease.row.renewal = index;
   lease.since = index;
   lease.deadline = now + seconds(lease.row.ttl);
+  revoking_.erase(key_of(id));  // the expiry names an earlier renewal, so it has no effect
   // It may have been named as expired, to be looked at again much later.
   if (lease.check_at > lease.deadline) {
     schedule(id, lease, lease.deadline);
@@ -179,6 +181,7 @@ void LeaseTable::clear() {
   leases_.clear();
   ungranted_.clear();
   proposed_.clear();
+  revoking_.clear();
   key_set_bytes_ = 0;
   old_.clear();
   replaced_.clear();
@@ -199,6 +202,7 @@ std::vector<ExpiredLease> LeaseTable::expired(base::MonotonicTime now, size_t ma
       continue;
     }
     schedule(due.id, it->second, now + retry);
+    revoking_.insert(key_of(due.id));
     out.push_back({due.id, it->second.row.renewal});
   }
   return out;
@@ -210,17 +214,25 @@ void LeaseTable::postpone(base::Duration delay) {
   for (auto& [key, lease] : leases_) lease.deadline = lease.deadline + delay;
 }
 
-void LeaseTable::rearm(base::MonotonicTime now, base::Duration extension) {
+void LeaseTable::rearm(base::MonotonicTime now, base::Duration extension,
+                       LeaseProposals proposals) {
   std::lock_guard lock(mutex_);
+  if (proposals == LeaseProposals::kSettled) {
+    proposed_.clear();
+    revoking_.clear();
+  }
+  due_ = {};
   std::vector<std::pair<base::MonotonicTime, uint64_t>> deadlines;
   deadlines.reserve(leases_.size());
   for (auto& [key, lease] : leases_) {
+    if (revoking_.contains(key)) {
+      schedule(static_cast<LeaseId>(key), lease, lease.check_at);
+      continue;
+    }
     int64_t left = lease.row.remaining > 0 ? lease.row.remaining : lease.row.ttl;
     lease.deadline = now + extension + seconds(left);
     deadlines.emplace_back(lease.deadline, key);
   }
-  proposed_.clear();  // proposals of an earlier leadership are applied or lost by now
-  due_ = {};
   std::sort(deadlines.begin(), deadlines.end());
   bool spread = deadlines.size() >= kSpreadFrom;
   for (size_t i = 0; i < deadlines.size(); ++i) {
@@ -262,7 +274,7 @@ LeaseRenewal LeaseTable::renew(LeaseId id, base::MonotonicTime now) {
   Lease& lease = it->second;
   LeaseRenewal renewal{.ttl = lease.row.ttl,
                        .checkpointed = lease.row.remaining > 0 || proposed_.contains(key_of(id))};
-  renewal.expired = lease.deadline <= now;
+  renewal.expired = lease.deadline <= now || revoking_.contains(key_of(id));
   if (!renewal.expired) lease.deadline = now + seconds(lease.row.ttl);
   return renewal;
 }

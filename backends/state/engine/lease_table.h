@@ -11,6 +11,8 @@
 //  S2 A lease revoked after the last publish can still be seen by a checkpoint of that publish.
 //  S3 Of each lease at most one version per held index is kept beside its newest, and one more of
 //     the last publish: renewals may be many.
+//  S4 renew() fails for a lease that expired() has named, for as long as that revoke may be
+//  applied.
 #pragma once
 
 #include <cstdint>
@@ -71,7 +73,7 @@ class LeaseTable {
   void clear();
 
   std::vector<ExpiredLease> expired(base::MonotonicTime now, size_t max, base::Duration retry);
-  void rearm(base::MonotonicTime now, base::Duration extension);
+  void rearm(base::MonotonicTime now, base::Duration extension, LeaseProposals proposals);
   void postpone(base::Duration delay);
   // Visits up to `max` leases after `cursor` and advances it; it is empty at both ends of the
   // table. Returns the remaining TTLs, rounded up, of those that a leader change would reset to
@@ -153,8 +155,10 @@ class LeaseTable {
   mutable std::mutex mutex_;
   absl::btree_map<uint64_t, Lease> leases_;
   absl::flat_hash_map<uint64_t, KeySet> ungranted_;  // keys that name a lease which is not there
-  // Checkpoints of each lease that were begun and not applied. A lost one counts until rearm().
+  // Checkpoints of each lease that were begun and not applied. A lost one counts until the term
+  // ends.
   absl::btree_map<uint64_t, int64_t> proposed_;
+  absl::flat_hash_set<uint64_t> revoking_;  // named by expired(); see S4
   absl::btree_multimap<uint64_t, Old> old_;
   std::vector<uint64_t>
       replaced_;     // leases with an old version since the last publish; the writer's

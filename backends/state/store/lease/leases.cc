@@ -247,7 +247,14 @@ void Leases::keep_alive_in_log(LeaseId id, base::Done<model::LeaseReply> done) {
 void Leases::reset_deadlines(base::MonotonicTime now) {
   engine::Engine& engine = deps_.slot.writer();
   const bool has_peers = !deps_.member.leaderless() && engine.members().size() > 1;
-  engine.rearm_leases(now, (has_peers ? 2 : 1) * env_.options.election_timeout);
+  // A leader that fell silent or was paused may go on in the same term. Its revokes may still
+  // commit then, and no barrier waits for them. On a shared database, a renewal cancels an expiry.
+  const Term term = deps_.log_state.leader().term;
+  const bool is_same_term = std::exchange(deadlines_reset_in_, term) == term;
+  const auto proposals = is_same_term && !deps_.member.leaderless()
+                             ? engine::LeaseProposals::kPending
+                             : engine::LeaseProposals::kSettled;
+  engine.rearm_leases(now, (has_peers ? 2 : 1) * env_.options.election_timeout, proposals);
   checkpoints_.restart(now);
 }
 

@@ -105,6 +105,7 @@ class Leases {
   std::unordered_multiset<LeaseId> confirming_ ABSL_GUARDED_BY(confirming_mutex_);
   LeaseCheckpoints checkpoints_;
   Term last_empty_entry_ ABSL_GUARDED_BY(apply_lock);
+  Term deadlines_reset_in_ ABSL_GUARDED_BY(apply_lock);
 };
 
 }  // namespace keelson::store

@@ -80,6 +80,35 @@ TEST_F(LeaseFailover, ALeaseOutlastsARenewalThatWaitsForItsBarrier) {
 }
 
 // A follower acknowledged a grant before the leader had applied it, and the leader reported TTL -1.
+// A leader that had fallen silent renewed such a lease, and the revoke then ended it.
+TEST_F(LeaseFailover, ALeaseWithAPendingRevokeStaysExpiredInItsTerm) {
+  advance(seconds(1002));
+  ASSERT_TRUE(log_.busy());
+  log_.interrupt_term();
+  harness_.manual_threads.settle();
+  Awaited<model::LeaseReply> renewal = keep_alive();
+  log_.pass_barriers();
+  harness_.manual_threads.settle();
+  EXPECT_FALSE(renewal.ready());
+  settle();
+  EXPECT_EQ(renewal.get().lease.remaining_ttl, -1);
+}
+
+TEST_F(LeaseFailover, ALostRevokeIsProposedAgainAfterAnInterruptedTerm) {
+  advance(seconds(1002));
+  log_.refuse_queue();
+  log_.interrupt_term();
+  advance(seconds(8));
+  settle();
+  EXPECT_EQ(remaining(), -1);
+}
+
+TEST_F(LeaseFailover, AnInterruptedTermGivesOtherLeasesTheirFullTtl) {
+  advance(seconds(900));
+  log_.interrupt_term();
+  EXPECT_EQ(remaining(), 1001);
+}
+
 TEST_F(LeaseFailover, TimeToLiveSeesCommittedGrantsAndRevokes) {
   log_.commit_foreign(command_of(model::LeaseGrantRequest{600, 5}));
   EXPECT_EQ(remaining(5), 600);
@@ -155,6 +184,19 @@ TEST_F(LeaseCheckpointing, ARenewalClearsACheckpointInFlight) {
   keep_alive();
   settle();
   EXPECT_EQ(log_.history().size(), entries) << "later renewals write nothing";
+  elect();
+  EXPECT_EQ(remaining(), 1001);
+}
+
+TEST_F(LeaseCheckpointing, ARenewalClearsACheckpointFromBeforeAnInterruption) {
+  advance(seconds(300));
+  ASSERT_TRUE(log_.busy());
+  log_.interrupt_term();
+  harness_.manual_threads.settle();
+  Awaited<model::LeaseReply> renewal = keep_alive();
+  log_.pass_barriers();
+  settle();
+  EXPECT_EQ(renewal.get().lease.remaining_ttl, 1000);
   elect();
   EXPECT_EQ(remaining(), 1001);
 }
