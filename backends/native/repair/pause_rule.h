@@ -1,40 +1,31 @@
-// When the pause of a repair (repair.h) has to end early. Pure functions.
+// Whether a member whose store is paused for a repair (repair.h) takes the leadership. Pure.
 //
-// A paused member does not campaign, but it refuses its vote to a member with a shorter log. If all
-// members with the longest log are paused, nobody can be elected. No member can see that directly,
-// so the evidence is that the cluster stays without a leader.
+// It would be a poor leader, because its store neither renews nor expires leases. But it refuses
+// its vote to a member with a shorter log. If all members with the longest log are paused, nobody
+// else can be elected. No member sees that directly, so the evidence is that no leader appears.
 #pragma once
 
-#include <algorithm>
+#include <cstdint>
+#include <optional>
 
 #include "api/base/clock.h"
 
 namespace keelson::native {
 
 struct PauseFacts {
-  base::Duration election_timeout;
-  base::Duration without_leader;  // within this pause; zero while a leader is known
-  bool is_voter = false;
-  bool has_database_file = false;  // without it there is no state to resume with
+  base::Duration election_timeout = {};
+  base::Duration without_leader = {};  // within this pause; zero while a leader is known
+  bool was_needed = false;             // an earlier decision on this damage was not kAbstain
+  bool leads_current_peer = false;     // it leads, and the healthy peer has all committed entries
+  std::optional<base::Duration> since_transfer = {};  // its last attempt to pass the leadership on
 };
 
-// Enough for another member to time out, lose one round to a split vote, and win the next.
-inline constexpr int kTimeoutsWithoutLeader = 3;
+enum class PauseAction : uint8_t {
+  kAbstain,   // it neither campaigns nor leads
+  kMayLead,   // as any other member
+  kTransfer,  // the leadership to the healthy peer; until that succeeds, as kMayLead
+};
 
-constexpr bool must_end_pause(const PauseFacts& facts) {
-  const bool could_lead = facts.is_voter && facts.has_database_file;
-  const bool election_is_overdue =
-      facts.without_leader >= kTimeoutsWithoutLeader * facts.election_timeout;
-  return could_lead && election_is_overdue;
-}
-
-// The time in which this member can be elected and bring a healthy peer up to date. It doubles with
-// each pause that has been ended before, because the next one may cost the cluster its leader
-// again.
-constexpr base::Duration rest_after_ended_pause(base::Duration election_timeout, int ended_before) {
-  constexpr int kFirstRestInTimeouts = 5;
-  constexpr int kMaxDoublings = 6;
-  return election_timeout * (kFirstRestInTimeouts << std::min(ended_before, kMaxDoublings));
-}
+PauseAction decide_pause_action(const PauseFacts& facts);
 
 }  // namespace keelson::native

@@ -4,7 +4,6 @@
 #include <chrono>
 
 #include "api/base/bytes.h"
-#include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/native/repair/known_peers.h"
 
@@ -36,6 +35,7 @@ void Repair::withhold(std::span<const node::Committed> entries) {
 }
 
 absl::Status Repair::step(Index applied) {
+  if (paused()) follow_pause_rule();
   if (catching_up_) return catch_up(applied);
   if (damage() == Damage::kNone) return absl::OkStatus();
   const uint64_t generation = parts_.database.generation();
@@ -44,13 +44,6 @@ absl::Status Repair::step(Index applied) {
   if (generation != *damaged_generation_ && !paused()) {
     finish();
     return absl::OkStatus();
-  }
-  if (paused()) {
-    observe_leader();
-    if (must_end_pause(pause_facts())) {
-      end_pause_for_election();
-      return absl::OkStatus();
-    }
   }
   switch (parts_.fetch.phase()) {
     case StateFetch::Phase::kIdle:
@@ -78,30 +71,35 @@ absl::Status Repair::step(Index applied) {
   return absl::OkStatus();
 }
 
-void Repair::observe_leader() {
-  if (knows_leader()) {
+void Repair::follow_pause_rule() {
+  if (parts_.node.raft().leader() != MemberId()) {
     leader_lost_at_.reset();
   } else if (!leader_lost_at_) {
     leader_lost_at_ = now();
   }
+  const PauseAction action = decide_pause_action(pause_facts());
+  if (action == PauseAction::kAbstain) return;
+  if (!std::exchange(needed_as_leader_, true)) {
+    KEELSON_LOG(parts_.system.logger, kWarn,
+                "the cluster has no leader; this member may campaign during its repair");
+    parts_.node.set_ineligible(false);
+  }
+  if (action == PauseAction::kTransfer) {
+    transferred_at_ = now();
+    parts_.node.transfer_leadership(parts_.fetch.source(), [](node::TransferResult) {});
+  }
 }
 
 PauseFacts Repair::pause_facts() const {
+  PauseFacts facts{.election_timeout = parts_.options.election_timeout,
+                   .was_needed = needed_as_leader_};
+  if (leader_lost_at_) facts.without_leader = now() - *leader_lost_at_;
+  if (transferred_at_) facts.since_transfer = now() - *transferred_at_;
   const core::Raft& raft = parts_.node.raft();
-  return {.election_timeout = parts_.options.election_timeout,
-          .without_leader = now() - leader_lost_at_.value_or(now()),
-          .is_voter = raft.members().is_voter(raft.config().self),
-          .has_database_file = !discarded_};
-}
-
-void Repair::end_pause_for_election() {
-  const base::Duration rest =
-      rest_after_ended_pause(parts_.options.election_timeout, ended_pauses_);
-  ++ended_pauses_;
-  KEELSON_LOG(parts_.system.logger, kWarn,
-              "postponing the repair of the database file, because the cluster has no leader",
-              {"next-repair-in", rest});
-  serve_again_for(rest);
+  // Only a leader has the progress of others.
+  if (const core::Progress* peer = raft.progress(parts_.fetch.source()))
+    facts.leads_current_peer = peer->recently_active() && peer->match() >= raft.commit();
+  return facts;
 }
 
 void Repair::begin_attempt() {
@@ -131,7 +129,7 @@ void Repair::on_no_peer() {
   if (searches_ + 1 == kSearchesBeforeAlarm && parts_.database.verifying())
     return retry_after(std::chrono::seconds(1));
   parts_.database.request_verification();
-  searches_ = knows_leader() ? searches_ + 1 : 0;
+  searches_ = parts_.node.raft().leader() == MemberId() ? 0 : searches_ + 1;
   if (searches_ == kSearchesBeforeAlarm) {
     parts_.damage.set(Damage::kUnrepairable);
     KEELSON_LOG(parts_.system.logger, kError, "cannot repair the database file",
@@ -144,11 +142,7 @@ void Repair::on_no_peer() {
 void Repair::request_state() {
   searches_ = 0;
   parts_.damage.set(Damage::kRepairing);
-  if (!paused()) {
-    // The election that is under way may need this member.
-    if (!knows_leader()) return retry_after(std::chrono::seconds(1));
-    pause();
-  }
+  if (!paused()) pause();
   if (withheld_->committed() > withheld_->delivered()) {
     commit_deadline_.reset();
     return parts_.fetch.request(*parts_.network, withheld_->delivered().next());
@@ -183,6 +177,8 @@ absl::Status Repair::install() {
     retry(absl::UnavailableError("this member's log has not reached the fetched state"));
     return absl::OkStatus();
   }
+  // The new state does not know which leases this member has proposed to revoke in its term.
+  parts_.node.set_ineligible(true);
   KEELSON_RETURN_IF_ERROR(parts_.install(snapshot, withheld_->members()));
   withheld_->skip_to(snapshot.index);
   parts_.metrics.repairs.add();
@@ -200,16 +196,15 @@ void Repair::retry(const absl::Status& error) {
               {"error", base::error_text(error)});
   failures_ = std::min(failures_ + 1, kMaxFailures);
   if (failures_ < kMaxFailures) return retry_after(kFirstRetryDelay * (1 << (failures_ - 1)));
+  // A start may go back to an older state and apply the WAL again. A running store cannot.
+  KEELSON_LOG(parts_.system.logger, kError,
+              "the repair of the database file keeps failing; if the healthy peer is behind and "
+              "does not catch up, restart this member");
   if (discarded_) return retry_after(kRestAfterFailures);
-  serve_again_for(kRestAfterFailures);
-}
-
-void Repair::serve_again_for(base::Duration rest) {
-  KEELSON_CHECK(paused() && !discarded_, "a pause ends early only with the old database file");
   failures_ = 0;
   catching_up_ = true;
   parts_.database.suspend(false);
-  retry_after(rest);
+  retry_after(kRestAfterFailures);
 }
 
 void Repair::retry_after(base::Duration delay) {
@@ -236,9 +231,9 @@ void Repair::pause() {
   withheld_.emplace(wal::EntryReader(parts_.system.files, parts_.directory.log(), {}),
                     parts_.encryption, parts_.members, parts_.node.raft().applied_index());
   paused_ = true;
-  leader_lost_at_.reset();
   parts_.database.suspend(true);
-  parts_.node.set_ineligible(true);
+  leader_lost_at_.reset();
+  parts_.node.set_ineligible(!needed_as_leader_);
   parts_.on_pause_changed();
 }
 
@@ -253,8 +248,9 @@ void Repair::resume() {
 void Repair::finish() {
   parts_.damage.set(Damage::kNone);
   damaged_generation_.reset();
-  searches_ = failures_ = ended_pauses_ = 0;
+  searches_ = failures_ = 0;
   discarded_ = false;
+  needed_as_leader_ = false;
   retry_after(base::Duration::zero());
 }
 

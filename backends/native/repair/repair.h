@@ -1,10 +1,9 @@
 // Replaces the damaged state of a running member with a peer's. See
 // docs/decisions/0018-self-repair.md.
 //
-//   1. It looks for a healthy peer, and serves its intact keys until there is one, and a leader.
+//   1. It looks for a healthy peer, and serves its intact keys until there is one.
 //   2. It pauses: the store sees no leader and gets no entries. Raft still votes and appends, but
-//      does not campaign. If that leaves the cluster without a leader, it starts over
-//      (pause_rule.h).
+//      campaigns only if the cluster needs it (pause_rule.h).
 //   3. It fetches a state that is newer than the store's, and installs it once its own log has
 //      committed that far. Neither the WAL nor Raft's state changes.
 //   4. It delivers the later entries from the WAL, and resumes.
@@ -62,10 +61,8 @@ class Repair {
 
  private:
   backends::Damage damage() const { return parts_.damage.get(); }
-  bool knows_leader() const { return parts_.node.raft().leader() != MemberId(); }
-  void observe_leader();
+  void follow_pause_rule();
   PauseFacts pause_facts() const;
-  void end_pause_for_election();
   void begin_attempt();
   void on_no_peer();
   void request_state();
@@ -73,7 +70,6 @@ class Repair {
   absl::Status install();
   void retry(const absl::Status& error);
   void retry_after(base::Duration delay);
-  void serve_again_for(base::Duration rest);
   absl::Status catch_up(Index applied);
   void pause();
   void resume();
@@ -87,11 +83,12 @@ class Repair {
   bool catching_up_ = false;                    // the pause ends once all are delivered
   bool discarded_ = false;                      // the damaged file is gone, so there is no way back
   int searches_ = 0, failures_ = 0;             // in a row that found no peer, and that failed
-  int ended_pauses_ = 0;                        // for an election, since the damage was found
   base::MonotonicTime next_attempt_;
-  std::optional<base::MonotonicTime> leader_lost_at_;   // while paused
   std::optional<base::MonotonicTime> commit_deadline_;  // while waiting for the log
   std::deque<base::MonotonicTime> repaired_at_;
+  // See PauseFacts.
+  bool needed_as_leader_ = false;
+  std::optional<base::MonotonicTime> leader_lost_at_, transferred_at_;
 };
 
 }  // namespace keelson::native

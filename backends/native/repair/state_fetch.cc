@@ -31,7 +31,6 @@ class StateFetch::Incoming final : public node::IncomingSnapshot {
   }
 
   bool write(std::string_view chunk) override {
-    if (!fetch_.is_current(attempt_)) return false;
     bytes_ += chunk.size();
     if (file_ && file_->write(chunk)) return true;
     file_.reset();
@@ -121,11 +120,6 @@ std::unique_ptr<node::IncomingSnapshot> StateFetch::on_snapshot(core::Message me
   const uint64_t attempt = attempt_;
   lock.unlock();
   return std::make_unique<Incoming>(*this, attempt, std::move(message));
-}
-
-bool StateFetch::is_current(uint64_t attempt) const {
-  const base::Lock lock(mutex_);
-  return attempt == attempt_;
 }
 
 bool StateFetch::end(uint64_t attempt, Phase phase, absl::Status error) {

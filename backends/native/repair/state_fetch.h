@@ -56,7 +56,6 @@ class StateFetch {
   class Incoming;
   void choose(uint64_t attempt, const std::vector<PeerUrls>& peers,
               const std::vector<absl::StatusOr<node::DiskReport>>& reports);
-  bool is_current(uint64_t attempt) const;
   // False if the attempt is over already.
   bool end(uint64_t attempt, Phase phase, absl::Status error);
 

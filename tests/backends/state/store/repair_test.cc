@@ -85,7 +85,7 @@ TEST(Repair, TwoDamagedMembersDoNotBlockTheElectionBesideAPeerThatIsBehind) {
   trio.expect_healthy();
 }
 
-TEST(Repair, ATransferGivesWayToAnElectionThatNeedsThisMember) {
+TEST(Repair, AMemberLeadsDuringItsRepairUntilAHealthyPeerHasCaughtUp) {
   Trio trio;
   const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
   trio.network.hold_snapshots(true);
@@ -93,51 +93,52 @@ TEST(Repair, ATransferGivesWayToAnElectionThatNeedsThisMember) {
   ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
   leave_behind(trio, healthy);
   trio.members[lost].reset();
-  trio.network.filter = nullptr;
   ASSERT_TRUE(trio.run_until([&] { return trio.leader() == damaged; }, seconds(8)));
+  EXPECT_EQ(time_without_leader(trio, seconds(5)), base::Duration::zero());
+  trio.network.filter = nullptr;
+  ASSERT_TRUE(trio.run_until([&] { return trio.leader() == healthy; }, seconds(1)));
   EXPECT_TRUE(trio.put("meanwhile", "value"));
+  EXPECT_EQ(trio.network.held_snapshots(), 1u) << "the member has asked for the state again";
   trio.network.hold_snapshots(false);
-  ASSERT_TRUE(trio.run_until([&] { return trio.repaired(damaged); }));
+  ASSERT_TRUE(trio.run_until([&] { return trio.repaired(damaged); }, seconds(1)));
   ASSERT_OK(trio.start(lost));
   trio.expect_healthy();
 }
 
-TEST(Repair, ATransferOutlastsAnElectionAmongTheOthers) {
+TEST(Repair, AMemberDoesNotCampaignIfAHealthyPeerCanBeElected) {
   Trio trio;
   const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
+  const MemberId damaged_id = trio.members[damaged]->log().identity().member;
   trio.network.hold_snapshots(true);
   trio.damage_running(damaged);
   ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  trio.network.filter = [damaged_id](const core::Message& message) {
+    EXPECT_FALSE(message.from == damaged_id && message.type == core::MessageType::kPreVote);
+    return true;
+  };
   trio.members[lost].reset();
   trio.run_for(seconds(20));
   EXPECT_EQ(trio.leader(), healthy);
-  EXPECT_EQ(trio.network.held_snapshots(), 1u) << "the member has asked for the state again";
-  trio.network.hold_snapshots(false);
-  EXPECT_TRUE(trio.run_until([&] { return trio.repaired(damaged); }, seconds(1)));
 }
 
-TEST(Repair, PausesThatCostTheLeaderBecomeRare) {
+TEST(Repair, RepeatedPausesKeepTheLeaderThatIsNeeded) {
   Trio trio;
   const int first = trio.leader(), second = (first + 1) % 3, healthy = (first + 2) % 3;
   leave_behind(trio, healthy);
   trio.damage_running(first);
   trio.damage_running(second);
-  trio.run_for(std::chrono::minutes(6));
-  EXPECT_LT(time_without_leader(trio, std::chrono::minutes(5)), seconds(15));
+  trio.run_for(seconds(10));
+  EXPECT_EQ(time_without_leader(trio, std::chrono::minutes(5)), base::Duration::zero());
 }
 
-TEST(Repair, OnlyAMemberThatCouldLeadEndsItsPause) {
-  const native::PauseFacts overdue{.election_timeout = seconds(1),
-                                   .without_leader = seconds(3),
-                                   .is_voter = true,
-                                   .has_database_file = true};
-  EXPECT_TRUE(native::must_end_pause(overdue));
-  native::PauseFacts learner = overdue;
-  learner.is_voter = false;
-  EXPECT_FALSE(native::must_end_pause(learner));
-  native::PauseFacts without_file = overdue;
-  without_file.has_database_file = false;
-  EXPECT_FALSE(native::must_end_pause(without_file));
+TEST(Repair, AFailedTransferOfTheLeadershipIsNotRepeatedAtOnce) {
+  native::PauseFacts facts{
+      .election_timeout = seconds(1), .was_needed = true, .leads_current_peer = true};
+  EXPECT_EQ(native::decide_pause_action(facts), native::PauseAction::kTransfer);
+  facts.since_transfer = seconds(9);
+  EXPECT_EQ(native::decide_pause_action(facts), native::PauseAction::kMayLead);
+  facts.since_transfer = seconds(10);
+  EXPECT_EQ(native::decide_pause_action(facts), native::PauseAction::kTransfer);
 }
 
 TEST(Repair, WithoutAHealthyPeerTheAlarmIsRaisedAndIntactKeysAreServed) {

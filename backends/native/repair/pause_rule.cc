@@ -1,0 +1,44 @@
+#include "backends/native/repair/pause_rule.h"
+
+#include "api/base/case_table.h"
+
+namespace keelson::native {
+
+namespace {
+
+// In election timeouts. Another member can time out, lose a round to a split vote, and win the
+// next.
+constexpr int kTimeForOthers = 3;
+// A transfer that fails holds up proposals for one election timeout.
+constexpr int kTransferInterval = 10;
+
+bool was_never_needed(const PauseFacts& facts) {
+  return !facts.was_needed;
+}
+bool no_election_is_overdue(const PauseFacts& facts) {
+  return facts.without_leader < kTimeForOthers * facts.election_timeout;
+}
+bool leads_current_peer(const PauseFacts& facts) {
+  return facts.leads_current_peer;
+}
+bool no_transfer_is_recent(const PauseFacts& facts) {
+  if (!facts.since_transfer) return true;
+  return *facts.since_transfer >= kTransferInterval * facts.election_timeout;
+}
+
+constexpr base::Case<PauseFacts, PauseAction> kPauseCases[] = {
+    // The usual case: a healthy member leads, or is about to.
+    {"others lead", {was_never_needed, no_election_is_overdue}, PauseAction::kAbstain},
+    // The peer can be elected now.
+    {"peer has caught up", {leads_current_peer, no_transfer_is_recent}, PauseAction::kTransfer},
+    // This lasts until the damage is repaired, or each further pause would cost the leader again.
+    {"needed", {base::otherwise}, PauseAction::kMayLead},
+};
+
+}  // namespace
+
+PauseAction decide_pause_action(const PauseFacts& facts) {
+  return base::select_case(kPauseCases, facts).outcome;
+}
+
+}  // namespace keelson::native
