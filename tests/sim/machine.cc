@@ -26,8 +26,14 @@ class Logger final : public base::Logger {
   Logger(const Trace& trace, int number) : trace_(trace), number_(number) {}
   bool enabled(base::LogLevel) const override { return trace_.aloud(); }
   void write(base::LogLevel, std::string_view, std::string_view message,
-             std::initializer_list<base::LogField>) override {
-    if (trace_.aloud()) std::cout << "  member " << number_ << ": " << message << '\n';
+             std::initializer_list<base::LogField> fields) override {
+    if (!trace_.aloud()) return;
+    std::cout << "  member " << number_ << ": " << message;
+    for (const base::LogField& field : fields) {
+      if (const auto* text = std::get_if<std::string>(&field.value))
+        std::cout << "; " << field.name << " " << *text;
+    }
+    std::cout << '\n';
   }
 
  private:

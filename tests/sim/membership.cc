@@ -65,8 +65,7 @@ void Membership::change(const std::vector<model::Member>& members) {
 
 void Membership::add() {
   const MemberId id(random_.next() >> 1);
-  propose(
-      {ChangeKind::kAddLearner, id, {"http://x" + std::to_string(id.value()) + ":2380"}, {}, {}});
+  propose({ChangeKind::kAddLearner, id, {url_of_added_member(id)}, {}, {}});
 }
 
 void Membership::propose(model::MembershipChange change) {

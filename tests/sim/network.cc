@@ -94,7 +94,8 @@ class Network::Side final : public node::Network {
   Side* at(const std::vector<std::string>& urls) const {
     for (const auto& [id, side] : all_.sides_) {
       const std::string url = "http://m" + std::to_string(side->machine.number()) + ":2380";
-      if (url == urls.front() && all_.reaches(self, id) && all_.reaches(id, self)) return side;
+      const bool has_url = urls.front() == url || urls.front() == url_of_added_member(id);
+      if (has_url && all_.reaches(self, id) && all_.reaches(id, self)) return side;
     }
     return nullptr;
   }

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,11 @@
 #include "tests/support/seeded_random.h"
 
 namespace keelson::sim {
+
+// It is registered before the member has a machine.
+inline std::string url_of_added_member(MemberId id) {
+  return "http://x" + std::to_string(id.value()) + ":2380";
+}
 
 class Machine;
 
