@@ -98,6 +98,7 @@ class LogListener {
   virtual void on_committed(std::span<const LogEntry> entries) = 0;
   // After kUnknown a proposal may still be delivered, with its ID.
   virtual void on_failed(std::span<const ProposalId> proposals, AppendFailure why) = 0;
+  // A leader may report no leader for a while, and then lead again in the same term.
   virtual void on_leadership(const Leadership& leadership) = 0;
   // False once nobody waits for the proposal, as after its client has given up. The log may then
   // refuse it, unless it may already be in the log.

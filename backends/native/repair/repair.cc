@@ -196,10 +196,6 @@ void Repair::retry(const absl::Status& error) {
               {"error", base::error_text(error)});
   failures_ = std::min(failures_ + 1, kMaxFailures);
   if (failures_ < kMaxFailures) return retry_after(kFirstRetryDelay * (1 << (failures_ - 1)));
-  // A start may go back to an older state and apply the WAL again. A running store cannot.
-  KEELSON_LOG(parts_.system.logger, kError,
-              "the repair of the database file keeps failing; if the healthy peer is behind and "
-              "does not catch up, restart this member");
   if (discarded_) return retry_after(kRestAfterFailures);
   failures_ = 0;
   catching_up_ = true;

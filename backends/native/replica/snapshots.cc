@@ -32,8 +32,11 @@ void Snapshots::send(core::Message message) {
 
 absl::Status Snapshots::send_for_repair(MemberId to, Index at_least, Index applied) {
   KEELSON_CHECK(peers_.network() != nullptr, "the request came through the network");
-  std::shared_ptr<const backends::CheckpointSource> source;
-  if (applied >= at_least) source = parts_.listener.checkpoint();
+  if (applied < at_least) {
+    return absl::UnavailableError(
+        "the healthy member is behind; if it does not catch up, see disk_failures.md");
+  }
+  std::shared_ptr<const backends::CheckpointSource> source = parts_.listener.checkpoint();
   if (source == nullptr || source->index() < at_least)
     return absl::UnavailableError("this member's state is not ready yet");
   KEELSON_LOG(parts_.system.logger, kInfo, "sending a snapshot to repair a member",
