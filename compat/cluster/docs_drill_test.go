@@ -109,6 +109,8 @@ func TestRestoreDrill(t *testing.T) {
 	d.server.MustDo(d.t, "GET", configMaps+"/a", "")
 	d.server.MustDo(d.t, "PUT", configMaps+"/b", kube.ConfigMap("b", "2"))
 	d.informer.Await(d.t, "a=1 b=2 c=1")
+	// Until then the second member cannot tell the writer from a copy, and refuses to take over.
+	d.awaitArchived(place[1])
 	p.run(strings.NewReplacer(place...).Replace("keelson backup now --endpoint=http://10.0.0.2:2379 && " +
 		"keelson backup list --backup-url=/mnt/backups | grep -c ^Timeline | grep -vx 1"))
 }
