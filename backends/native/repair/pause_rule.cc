@@ -37,6 +37,11 @@ constexpr base::Case<PauseFacts, PauseAction> kPauseCases[] = {
 
 }  // namespace
 
+bool may_pause(const PauseFacts& facts) {
+  const bool is_needed_leader = facts.was_needed && facts.leads;
+  return !is_needed_leader || facts.leads_current_peer;
+}
+
 PauseAction decide_pause_action(const PauseFacts& facts) {
   return base::select_case(kPauseCases, facts).outcome;
 }

@@ -1,8 +1,9 @@
-// Whether a member whose store is paused for a repair (repair.h) takes the leadership. Pure.
+// How the pause of a repair (repair.h) and the leadership go together. Pure.
 //
-// It would be a poor leader, because its store neither renews nor expires leases. But it refuses
-// its vote to a member with a shorter log. If all members with the longest log are paused, nobody
-// else can be elected. No member sees that directly, so the evidence is that no leader appears.
+// A paused member would be a poor leader, because its store neither renews nor expires leases. But
+// it refuses its vote to a member with a shorter log. If all members with the longest log are
+// paused, nobody else can be elected. No member sees that directly, so the evidence is that no
+// leader appears.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,8 @@ struct PauseFacts {
   base::Duration election_timeout = {};
   base::Duration without_leader = {};  // within this pause; zero while a leader is known
   bool was_needed = false;             // an earlier decision on this damage was not kAbstain
-  bool leads_current_peer = false;     // it leads, and the healthy peer has all committed entries
+  bool leads = false;
+  bool leads_current_peer = false;  // and the healthy peer has all committed entries
   std::optional<base::Duration> since_transfer = {};  // its last attempt to pass the leadership on
 };
 
@@ -26,6 +28,10 @@ enum class PauseAction : uint8_t {
   kTransfer,  // the leadership to the healthy peer; until that succeeds, as kMayLead
 };
 
+// False for a leader that the cluster needs, while its healthy peer is behind. That peer has no
+// state to give, and the pause would only stop a member that can serve.
+bool may_pause(const PauseFacts& facts);
+// For a member that is paused.
 PauseAction decide_pause_action(const PauseFacts& facts);
 
 }  // namespace keelson::native

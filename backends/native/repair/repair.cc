@@ -96,6 +96,7 @@ PauseFacts Repair::pause_facts() const {
   if (leader_lost_at_) facts.without_leader = now() - *leader_lost_at_;
   if (transferred_at_) facts.since_transfer = now() - *transferred_at_;
   const core::Raft& raft = parts_.node.raft();
+  facts.leads = raft.role() == core::Role::kLeader;
   // Only a leader has the progress of others.
   if (const core::Progress* peer = raft.progress(parts_.fetch.source()))
     facts.leads_current_peer = peer->recently_active() && peer->match() >= raft.commit();
@@ -142,7 +143,10 @@ void Repair::on_no_peer() {
 void Repair::request_state() {
   searches_ = 0;
   parts_.damage.set(Damage::kRepairing);
-  if (!paused()) pause();
+  if (!paused()) {
+    if (!may_pause(pause_facts())) return retry_after(std::chrono::seconds(1));
+    pause();
+  }
   if (withheld_->committed() > withheld_->delivered()) {
     commit_deadline_.reset();
     return parts_.fetch.request(*parts_.network, withheld_->delivered().next());

@@ -11,8 +11,7 @@
 //  S2 A lease revoked after the last publish can still be seen by a checkpoint of that publish.
 //  S3 Of each lease at most one version per held index is kept beside its newest, and one more of
 //     the last publish: renewals may be many.
-//  S4 renew() fails for a lease that expired() has named, for as long as that revoke may be
-//  applied.
+//  S4 renew() fails for a lease that expired() has named, while that revoke may be applied.
 #pragma once
 
 #include <cstdint>

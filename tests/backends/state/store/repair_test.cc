@@ -121,14 +121,21 @@ TEST(Repair, AMemberDoesNotCampaignIfAHealthyPeerCanBeElected) {
   EXPECT_EQ(trio.leader(), healthy);
 }
 
-TEST(Repair, RepeatedPausesKeepTheLeaderThatIsNeeded) {
+TEST(Repair, ALeaderThatIsNeededServesUntilItsPeerHasCaughtUp) {
   Trio trio;
   const int first = trio.leader(), second = (first + 1) % 3, healthy = (first + 2) % 3;
   leave_behind(trio, healthy);
   trio.damage_running(first);
   trio.damage_running(second);
-  trio.run_for(seconds(10));
-  EXPECT_EQ(time_without_leader(trio, std::chrono::minutes(5)), base::Duration::zero());
+  trio.run_for(seconds(20));
+  for (int second_of_test = 0; second_of_test < 120; ++second_of_test) {
+    ASSERT_EQ(time_without_leader(trio, seconds(1)), base::Duration::zero());
+    ASSERT_TRUE(trio.put("key", "value")) << "after " << second_of_test << " s";
+  }
+  trio.network.filter = nullptr;
+  ASSERT_TRUE(
+      trio.run_until([&] { return trio.repaired(first) && trio.repaired(second); }, seconds(40)));
+  trio.expect_healthy();
 }
 
 TEST(Repair, AFailedTransferOfTheLeadershipIsNotRepeatedAtOnce) {
