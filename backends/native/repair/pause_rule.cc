@@ -18,8 +18,8 @@ bool was_never_needed(const PauseFacts& facts) {
 bool no_election_is_overdue(const PauseFacts& facts) {
   return facts.without_leader < kTimeForOthers * facts.election_timeout;
 }
-bool leads_current_peer(const PauseFacts& facts) {
-  return facts.leads_current_peer;
+bool has_successor(const PauseFacts& facts) {
+  return facts.has_successor;
 }
 bool no_transfer_is_recent(const PauseFacts& facts) {
   if (!facts.since_transfer) return true;
@@ -29,8 +29,8 @@ bool no_transfer_is_recent(const PauseFacts& facts) {
 constexpr base::Case<PauseFacts, PauseAction> kPauseCases[] = {
     // The usual case: a healthy member leads, or is about to.
     {"others lead", {was_never_needed, no_election_is_overdue}, PauseAction::kAbstain},
-    // The peer can be elected now.
-    {"peer has caught up", {leads_current_peer, no_transfer_is_recent}, PauseAction::kTransfer},
+    // It can be elected now. It may be paused too, but only an attempt shows that.
+    {"voter has caught up", {has_successor, no_transfer_is_recent}, PauseAction::kTransfer},
     // This lasts until the damage is repaired, or each further pause would cost the leader again.
     {"needed", {base::otherwise}, PauseAction::kMayLead},
 };

@@ -19,13 +19,14 @@ struct PauseFacts {
   bool was_needed = false;             // an earlier decision on this damage was not kAbstain
   bool leads = false;
   bool leads_current_peer = false;  // and the healthy peer has all committed entries
+  bool has_successor = false;       // it leads, and that or another voter has them
   std::optional<base::Duration> since_transfer = {};  // its last attempt to pass the leadership on
 };
 
 enum class PauseAction : uint8_t {
   kAbstain,   // it neither campaigns nor leads
   kMayLead,   // as any other member
-  kTransfer,  // the leadership to the healthy peer; until that succeeds, as kMayLead
+  kTransfer,  // the leadership to the successor; until that succeeds, as kMayLead
 };
 
 // False for a leader that the cluster needs, while its healthy peer is behind. That peer has no

@@ -86,7 +86,7 @@ void Repair::follow_pause_rule() {
   }
   if (action == PauseAction::kTransfer) {
     transferred_at_ = now();
-    parts_.node.transfer_leadership(parts_.fetch.source(), [](node::TransferResult) {});
+    parts_.node.transfer_leadership(successor(), [](node::TransferResult) {});
   }
 }
 
@@ -95,12 +95,26 @@ PauseFacts Repair::pause_facts() const {
                    .was_needed = needed_as_leader_};
   if (leader_lost_at_) facts.without_leader = now() - *leader_lost_at_;
   if (transferred_at_) facts.since_transfer = now() - *transferred_at_;
-  const core::Raft& raft = parts_.node.raft();
-  facts.leads = raft.role() == core::Role::kLeader;
-  // Only a leader has the progress of others.
-  if (const core::Progress* peer = raft.progress(parts_.fetch.source()))
-    facts.leads_current_peer = peer->recently_active() && peer->match() >= raft.commit();
+  facts.leads = parts_.node.raft().role() == core::Role::kLeader;
+  facts.leads_current_peer = has_caught_up(parts_.fetch.source());
+  facts.has_successor = has_caught_up(successor());
   return facts;
+}
+
+// Only a leader knows that of another member.
+bool Repair::has_caught_up(MemberId member) const {
+  const core::Raft& raft = parts_.node.raft();
+  const core::Progress* peer = raft.progress(member);
+  if (peer == nullptr) return false;
+  return peer->recently_active() && peer->match() >= raft.commit();
+}
+
+// The peer of the last attempt is known to be healthy, but it may be the one that is behind.
+MemberId Repair::successor() const {
+  const core::Raft& raft = parts_.node.raft();
+  const MemberId healthy = parts_.fetch.source();
+  if (raft.members().is_voter(healthy) && has_caught_up(healthy)) return healthy;
+  return core::successor(raft);
 }
 
 void Repair::begin_attempt() {

@@ -63,6 +63,8 @@ class Repair {
   backends::Damage damage() const { return parts_.damage.get(); }
   void follow_pause_rule();
   PauseFacts pause_facts() const;
+  bool has_caught_up(MemberId member) const;
+  MemberId successor() const;
   void begin_attempt();
   void on_no_peer();
   void request_state();

@@ -105,6 +105,19 @@ TEST(Repair, AMemberLeadsDuringItsRepairUntilAHealthyPeerHasCaughtUp) {
   trio.expect_healthy();
 }
 
+TEST(Repair, APausedLeaderHandsOverToAnotherVoterIfItsHealthyPeerStaysBehind) {
+  Trio trio;
+  const int lost = trio.leader(), damaged = (lost + 1) % 3, behind = (lost + 2) % 3;
+  trio.network.hold_snapshots(true);
+  trio.damage_running(damaged);
+  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  leave_behind(trio, behind);
+  trio.members[lost].reset();
+  ASSERT_TRUE(trio.run_until([&] { return trio.leader() == damaged; }, seconds(8)));
+  ASSERT_OK(trio.start(lost));
+  EXPECT_TRUE(trio.run_until([&] { return trio.leader() == lost; }, seconds(2)));
+}
+
 TEST(Repair, AMemberDoesNotCampaignIfAHealthyPeerCanBeElected) {
   Trio trio;
   const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
@@ -140,7 +153,7 @@ TEST(Repair, ALeaderThatIsNeededServesUntilItsPeerHasCaughtUp) {
 
 TEST(Repair, AFailedTransferOfTheLeadershipIsNotRepeatedAtOnce) {
   native::PauseFacts facts{
-      .election_timeout = seconds(1), .was_needed = true, .leads_current_peer = true};
+      .election_timeout = seconds(1), .was_needed = true, .has_successor = true};
   EXPECT_EQ(native::decide_pause_action(facts), native::PauseAction::kTransfer);
   facts.since_transfer = seconds(9);
   EXPECT_EQ(native::decide_pause_action(facts), native::PauseAction::kMayLead);
