@@ -79,7 +79,6 @@ TEST_F(LeaseFailover, ALeaseOutlastsARenewalThatWaitsForItsBarrier) {
   EXPECT_EQ(remaining(5), -1);
 }
 
-// A follower acknowledged a grant before the leader had applied it, and the leader reported TTL -1.
 // A leader that had fallen silent renewed such a lease, and the revoke then ended it.
 TEST_F(LeaseFailover, ALeaseWithAPendingRevokeStaysExpiredInItsTerm) {
   advance(seconds(1002));
@@ -109,6 +108,7 @@ TEST_F(LeaseFailover, AnInterruptedTermGivesOtherLeasesTheirFullTtl) {
   EXPECT_EQ(remaining(), 1001);
 }
 
+// A follower acknowledged a grant before the leader had applied it, and the leader reported TTL -1.
 TEST_F(LeaseFailover, TimeToLiveSeesCommittedGrantsAndRevokes) {
   log_.commit_foreign(command_of(model::LeaseGrantRequest{600, 5}));
   EXPECT_EQ(remaining(5), 600);
