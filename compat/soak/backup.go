@@ -126,7 +126,7 @@ func restore(r *round) {
 	r.checkPlaintext()
 	for _, m := range r.members {
 		r.stop(m, m.terminate)
-		r.must(os.RemoveAll(m.DataDir))
+		r.loseDisk(m)
 	}
 	var revision int64
 	switch first := r.members[0]; r.kind {

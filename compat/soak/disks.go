@@ -97,11 +97,33 @@ func (r *round) giveFilesAway(m *member) {
 // keepFileOpen is a scanner that takes long for the database file.
 func (r *round) keepFileOpen(ctx context.Context, m *member) {
 	for r.foreignReader && sleep(ctx, time.Second) {
-		if file, err := os.Open(m.databaseFile()); err == nil {
+		if m.beginScan() == nil {
 			sleep(ctx, 20*time.Second)
-			_ = file.Close()
+			m.endScan()
 		}
 	}
+}
+
+func (m *member) beginScan() (err error) {
+	m.scanning.Lock()
+	defer m.scanning.Unlock()
+	m.scanned, err = os.Open(m.databaseFile())
+	return err
+}
+
+func (m *member) endScan() {
+	m.scanning.Lock()
+	defer m.scanning.Unlock()
+	if m.scanned != nil {
+		_ = m.scanned.Close()
+		m.scanned = nil
+	}
+}
+
+// loseDisk leaves an empty volume. It ends the scan, because an open file keeps its space after it is removed.
+func (r *round) loseDisk(m *member) {
+	r.must(os.RemoveAll(m.DataDir))
+	m.endScan()
 }
 
 // damage flips bits all over the database file.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -52,7 +51,7 @@ func replaceMember(r *round) {
 	id, by := r.status(m).Header.MemberId, r.others(m)[0]
 	r.checkPlaintext()
 	r.stop(m, m.kill)
-	r.must(os.RemoveAll(m.DataDir))
+	r.loseDisk(m)
 	r.retry(m.Name+" is removed", func(ctx context.Context) error {
 		_, err := by.cluster.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: id})
 		return unless(err, rpctypes.ErrGRPCMemberNotFound)

@@ -33,6 +33,9 @@ type member struct {
 	faulty  atomic.Bool // a fault is aimed at it, so its clients may have to wait
 	mayExit atomic.Bool // a fault allows it to exit with an error
 
+	scanning sync.Mutex // held to open or close the next
+	scanned  *os.File   // the database file, while the foreign reader has it open
+
 	probes, renewals     atomic.Int64 // that have succeeded
 	peakMemory, peakFile atomic.Int64
 }
