@@ -33,7 +33,7 @@ class BodySink {
 // A kSnapshot message and its data, the store in etcd's database format. `message.snapshot` holds
 // the metadata. `write` produces the file on a thread chosen by the network, and returns false if
 // it could not finish. The first chunk may take any time; after it, the receiver times out after
-// 5 s without one.
+// 5 s without one. `write` refers to the sender's store, so it must not outlive the network.
 struct OutgoingSnapshot {
   core::Message message;
   std::function<bool(BodySink&)> write;

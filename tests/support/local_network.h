@@ -74,7 +74,14 @@ class LocalNetwork {
   class Side final : public node::Network {
    public:
     Side(LocalNetwork& all, MemberId self) : all_(all), self_(self) {}
-    ~Side() override { all_.inbound_.erase(self_); }
+    ~Side() override {
+      all_.inbound_.erase(self_);
+      const auto is_own_snapshot = [this](const Parcel& parcel) {
+        return parcel.from == self_ && parcel.body != nullptr;
+      };
+      std::erase_if(all_.under_way_, is_own_snapshot);
+      std::erase_if(all_.held_, is_own_snapshot);
+    }
     void set_member(MemberId, std::vector<std::string>) override {}
     void remove_member(MemberId member) override { removed_.insert(member); }
     void send(std::vector<core::Message> messages) override {
