@@ -141,8 +141,7 @@ class Engine {
                                            base::Duration retry);
   // Re-arms every deadline to the full TTL plus `extension` (new leader, gap in the log's
   // progress). A lease whose revoke may be pending stays expired.
-  void rearm_leases(base::MonotonicTime now, base::Duration extension,
-                    LeaseProposals proposals = LeaseProposals::kSettled);
+  void rearm_leases(base::MonotonicTime now, base::Duration extension, LeaseProposals proposals);
   // Moves every deadline `delay` later.
   void postpone_leases(base::Duration delay);
   // See LeaseTable::begin_checkpoint().

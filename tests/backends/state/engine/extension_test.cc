@@ -126,11 +126,11 @@ TEST_F(Extensions, AKeepAliveClearsTheCheckpointedRest) {
   model::LeaseCheckpointRequest rest;
   rest.checkpoints = {{5, 20}};
   d.apply(rest);
-  d.engine.rearm_leases(d.now, seconds(0));
+  d.engine.rearm_leases(d.now, seconds(0), LeaseProposals::kSettled);
   EXPECT_EQ(left(5), 20);
   keep_alive(5);
   EXPECT_EQ(left(5), 100);
-  d.engine.rearm_leases(d.now, seconds(0));
+  d.engine.rearm_leases(d.now, seconds(0), LeaseProposals::kSettled);
   EXPECT_EQ(left(5), 100);
 }
 

@@ -140,7 +140,7 @@ TEST_F(Leases, RearmingGivesFullTimeAndTheCheckpointedRest) {
   model::LeaseCheckpointRequest r;
   r.checkpoints = {{2, 40}, {99, 1}};
   d.apply(r);
-  d.engine.rearm_leases(at_seconds(50), seconds(1));
+  d.engine.rearm_leases(at_seconds(50), seconds(1), LeaseProposals::kSettled);
   EXPECT_TRUE(expired(60.9).empty());
   EXPECT_EQ(expired(61), (std::vector<LeaseId>{1}));
   EXPECT_TRUE(expired(70).empty());
@@ -152,17 +152,17 @@ TEST_F(Leases, ACheckpointedRestMayClaimAnything) {
   model::LeaseCheckpointRequest r;
   r.checkpoints = {{1, INT64_MAX}};
   d.apply(r);
-  d.engine.rearm_leases(at_seconds(1), seconds(1));
+  d.engine.rearm_leases(at_seconds(1), seconds(1), LeaseProposals::kSettled);
   EXPECT_GT(d.engine.lease_info(1, false, at_seconds(1)).remaining_ttl, 1'000'000'000);
   r.checkpoints = {{1, INT64_MIN}};
   d.apply(r);
-  d.engine.rearm_leases(at_seconds(1), seconds(1));
+  d.engine.rearm_leases(at_seconds(1), seconds(1), LeaseProposals::kSettled);
   EXPECT_EQ(d.engine.lease_info(1, false, at_seconds(1)).remaining_ttl, 11);
 }
 
 TEST_F(Leases, ManyExpiriesAreSpreadAfterRearming) {
   for (LeaseId id = 1; id <= 3000; ++id) grant(id, 10);
-  d.engine.rearm_leases(at_seconds(0), seconds(0));
+  d.engine.rearm_leases(at_seconds(0), seconds(0), LeaseProposals::kSettled);
   EXPECT_EQ(expired(10, 5000).size(), 750u);
   EXPECT_EQ(expired(11, 5000).size(), 750u);
   EXPECT_EQ(expired(13, 5000).size(), 1500u);
