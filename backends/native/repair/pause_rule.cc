@@ -39,7 +39,7 @@ constexpr base::Case<PauseFacts, PauseAction> kPauseCases[] = {
 
 bool may_pause(const PauseFacts& facts) {
   const bool is_needed_leader = facts.was_needed && facts.leads;
-  return !is_needed_leader || facts.leads_current_peer;
+  return !is_needed_leader || facts.source_has_caught_up;
 }
 
 PauseAction decide_pause_action(const PauseFacts& facts) {

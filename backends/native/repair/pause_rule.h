@@ -18,8 +18,9 @@ struct PauseFacts {
   base::Duration without_leader = {};  // within this pause; zero while a leader is known
   bool was_needed = false;             // an earlier decision on this damage was not kAbstain
   bool leads = false;
-  bool leads_current_peer = false;  // and the healthy peer has all committed entries
-  bool has_successor = false;       // it leads, and that or another voter has them
+  // Only a leader knows who has all committed entries, so the next two are false on a follower.
+  bool source_has_caught_up = false;                  // the healthy peer that is to give the state
+  bool has_successor = false;                         // some voter has caught up
   std::optional<base::Duration> since_transfer = {};  // its last attempt to pass the leadership on
 };
 

@@ -96,7 +96,7 @@ PauseFacts Repair::pause_facts() const {
   if (leader_lost_at_) facts.without_leader = now() - *leader_lost_at_;
   if (transferred_at_) facts.since_transfer = now() - *transferred_at_;
   facts.leads = parts_.node.raft().role() == core::Role::kLeader;
-  facts.leads_current_peer = has_caught_up(parts_.fetch.source());
+  facts.source_has_caught_up = has_caught_up(parts_.fetch.source());
   facts.has_successor = has_caught_up(successor());
   return facts;
 }

@@ -57,6 +57,13 @@ void leave_behind(Trio& trio, int healthy) {
   ASSERT_TRUE(trio.put("the healthy member lacks this", "value"));
 }
 
+// Returns once the member is paused, and the state that it has asked for is held in transfer.
+void begin_held_repair(Trio& trio, int damaged) {
+  trio.network.hold_snapshots(true);
+  trio.damage_running(damaged);
+  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+}
+
 // Runs for `time`, and returns how much of it passed without a leader.
 base::Duration time_without_leader(Trio& trio, base::Duration time) {
   base::Duration sum{};
@@ -88,9 +95,7 @@ TEST(Repair, TwoDamagedMembersDoNotBlockTheElectionBesideAPeerThatIsBehind) {
 TEST(Repair, AMemberLeadsDuringItsRepairUntilAHealthyPeerHasCaughtUp) {
   Trio trio;
   const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
-  trio.network.hold_snapshots(true);
-  trio.damage_running(damaged);
-  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  begin_held_repair(trio, damaged);
   leave_behind(trio, healthy);
   trio.members[lost].reset();
   ASSERT_TRUE(trio.run_until([&] { return trio.leader() == damaged; }, seconds(8)));
@@ -108,9 +113,7 @@ TEST(Repair, AMemberLeadsDuringItsRepairUntilAHealthyPeerHasCaughtUp) {
 TEST(Repair, APausedLeaderHandsOverToAnotherVoterIfItsHealthyPeerStaysBehind) {
   Trio trio;
   const int lost = trio.leader(), damaged = (lost + 1) % 3, behind = (lost + 2) % 3;
-  trio.network.hold_snapshots(true);
-  trio.damage_running(damaged);
-  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  begin_held_repair(trio, damaged);
   leave_behind(trio, behind);
   trio.members[lost].reset();
   ASSERT_TRUE(trio.run_until([&] { return trio.leader() == damaged; }, seconds(8)));
@@ -118,13 +121,25 @@ TEST(Repair, APausedLeaderHandsOverToAnotherVoterIfItsHealthyPeerStaysBehind) {
   EXPECT_TRUE(trio.run_until([&] { return trio.leader() == lost; }, seconds(2)));
 }
 
+TEST(Repair, APausedLeaderDoesNotKeepItsTermWithTheNewState) {
+  Trio trio;
+  const int lost = trio.leader(), damaged = (lost + 1) % 3, behind = (lost + 2) % 3;
+  begin_held_repair(trio, damaged);
+  leave_behind(trio, behind);
+  trio.members[lost].reset();
+  ASSERT_TRUE(trio.run_until([&] { return trio.leader() == damaged; }, seconds(8)));
+  trio.network.hold_snapshots(false);
+  ASSERT_TRUE(trio.run_until(
+      [&] { return trio.members[damaged]->metric("keelson_database_repairs_total") == 1; },
+      seconds(1)));
+  EXPECT_NE(trio.leader(), damaged);
+}
+
 TEST(Repair, AMemberDoesNotCampaignIfAHealthyPeerCanBeElected) {
   Trio trio;
   const int lost = trio.leader(), damaged = (lost + 1) % 3, healthy = (lost + 2) % 3;
   const MemberId damaged_id = trio.members[damaged]->log().identity().member;
-  trio.network.hold_snapshots(true);
-  trio.damage_running(damaged);
-  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 1; }));
+  begin_held_repair(trio, damaged);
   trio.network.filter = [damaged_id](const core::Message& message) {
     EXPECT_FALSE(message.from == damaged_id && message.type == core::MessageType::kPreVote);
     return true;
