@@ -13,7 +13,31 @@ namespace keelson::native {
 namespace {
 // The peer measures its whole state before it sends the first byte.
 constexpr base::Duration kFirstByteTimeout = std::chrono::seconds(30);
+
+std::string refusals(const std::vector<PeerUrls>& peers,
+                     const node::Network::DiskReports& reports) {
+  std::string text;
+  for (size_t i = 0; i < peers.size(); ++i) {
+    if (peers[i].empty()) continue;
+    text += "; " + peers[i].front() + ": " +
+            (reports[i].ok() ? "damaged or starting" : base::error_text(reports[i].status()));
+  }
+  return text;
+}
 }  // namespace
+
+std::optional<size_t> choose_source(const node::Network::DiskReports& reports,
+                                    const std::map<MemberId, uint64_t>& last_tried) {
+  std::optional<std::tuple<uint64_t, bool, size_t>> best;
+  for (size_t i = 0; i < reports.size(); ++i) {
+    if (!reports[i].ok() || !reports[i]->intact) continue;
+    const auto tried = last_tried.find(reports[i]->member);
+    const std::tuple rank(tried == last_tried.end() ? 0 : tried->second, reports[i]->leads, i);
+    best = std::min(best.value_or(rank), rank);
+  }
+  if (!best) return std::nullopt;
+  return std::get<2>(*best);
+}
 
 // After a full disk it still takes the rest. The damaged file may be given up for its space only
 // once the peer has proved that it can read every value.
@@ -71,30 +95,21 @@ void StateFetch::search(node::Network& network, std::vector<PeerUrls> peers) {
   });
 }
 
-// Another peer than last time if there is one, since that may have failed; and a follower, since
-// the leader has more to do.
 void StateFetch::choose(uint64_t attempt, const std::vector<PeerUrls>& peers,
-                        const std::vector<absl::StatusOr<node::DiskReport>>& reports) {
+                        const node::Network::DiskReports& reports) {
   const base::Lock lock(mutex_);
   if (attempt != attempt_) return;
-  std::optional<std::tuple<bool, bool, size_t>> best;
-  std::string refusals;
-  for (size_t i = 0; i < peers.size(); ++i) {
-    const absl::StatusOr<node::DiskReport>& report = reports[i];
-    if (report.ok() && report->intact) {
-      const std::tuple rank(report->member == source_, report->leads, i);
-      best = std::min(best.value_or(rank), rank);
-    } else if (!peers[i].empty()) {
-      refusals += "; " + peers[i].front() + ": " +
-                  (report.ok() ? "damaged or starting" : base::error_text(report.status()));
-    }
+  const std::optional<size_t> chosen = choose_source(reports, last_tried_);
+  if (!chosen) {
+    phase_ = Phase::kNoPeer;
+    error_ = absl::UnavailableError("no peer can send its state" + refusals(peers, reports));
+    return;
   }
-  phase_ = best ? Phase::kFound : Phase::kNoPeer;
-  error_ =
-      best ? absl::OkStatus() : absl::UnavailableError("no peer can send its state" + refusals);
-  if (!best) return;
-  source_ = reports[std::get<size_t>(*best)]->member;
-  source_urls_ = peers[std::get<size_t>(*best)];
+  phase_ = Phase::kFound;
+  error_ = absl::OkStatus();
+  source_ = reports[*chosen]->member;
+  source_urls_ = peers[*chosen];
+  last_tried_[source_] = attempt;
 }
 
 void StateFetch::request(node::Network& network, Index at_least) {

@@ -4,7 +4,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +19,12 @@
 namespace keelson::native {
 
 using PeerUrls = std::vector<std::string>;  // of one member
+
+// The position of the intact peer to ask next, if there is one. Each gets its turn, since any may
+// be behind. Followers come first, since the leader has more to do. `last_tried` has the numbers of
+// attempts, from 1. Pure.
+std::optional<size_t> choose_source(const node::Network::DiskReports& reports,
+                                    const std::map<MemberId, uint64_t>& last_tried);
 
 // Thread-safe. It outlives the network.
 class StateFetch {
@@ -55,7 +63,7 @@ class StateFetch {
  private:
   class Incoming;
   void choose(uint64_t attempt, const std::vector<PeerUrls>& peers,
-              const std::vector<absl::StatusOr<node::DiskReport>>& reports);
+              const node::Network::DiskReports& reports);
   // False if the attempt is over already.
   bool end(uint64_t attempt, Phase phase, absl::Status error);
 
@@ -66,6 +74,7 @@ class StateFetch {
   Phase phase_ ABSL_GUARDED_BY(mutex_) = Phase::kIdle;
   base::MonotonicTime deadline_ ABSL_GUARDED_BY(mutex_);  // of kRequested
   MemberId source_ ABSL_GUARDED_BY(mutex_);
+  std::map<MemberId, uint64_t> last_tried_ ABSL_GUARDED_BY(mutex_);
   PeerUrls source_urls_ ABSL_GUARDED_BY(mutex_);
   Index at_least_ ABSL_GUARDED_BY(mutex_);
   core::Snapshot snapshot_ ABSL_GUARDED_BY(mutex_);
