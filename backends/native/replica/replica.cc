@@ -117,6 +117,13 @@ bool Replica::turn() {
   return had_inputs;
 }
 
+std::optional<base::MonotonicTime> Replica::next_wakeup() const {
+  const std::optional<base::MonotonicTime> tick = node_.next_wakeup();
+  if (tick || !repair_.active()) return tick;
+  // The only member does not tick, but its repair has to go on.
+  return parts_.system.clock.now() + parts_.options.heartbeat;
+}
+
 bool Replica::saves_inline() const {
   if (phase_ != Phase::kServing) return true;  // the caller needs the result
   if (repair_.paused()) return true;           // it reads entries back from the WAL

@@ -56,7 +56,7 @@ class Replica final : private node::Application {
   void stop();
 
   // When turn() is due without new input, if ever.
-  std::optional<base::MonotonicTime> next_wakeup() const { return node_.next_wakeup(); }
+  std::optional<base::MonotonicTime> next_wakeup() const;
   const core::Raft& raft() const { return node_.raft(); }
 
   // --- For tasks ---
