@@ -48,7 +48,8 @@ bool Raft::accept_leader(MemberId from) {
 // Ordinary learners do not campaign. Nor does a member that has no configuration yet, or that has
 // not applied a committed configuration change.
 bool Raft::can_campaign() const {
-  if (ineligible_ || members_.voters().empty() || saved_ < log_.before().index) return false;
+  if (candidacy_ == Candidacy::kNever) return false;
+  if (members_.voters().empty() || saved_ < log_.before().index) return false;
   if (!conf_changes_.empty()) return conf_changes_.front() > commit_;
   return members_.is_voter(config_.self) || !members_.contains(config_.self);
 }

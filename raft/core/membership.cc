@@ -80,7 +80,8 @@ MemberId successor(const Raft& raft) {
   std::pair<Index, MemberId> best;
   for (MemberId id : raft.members().voters()) {
     const Progress* peer = raft.progress(id);
-    if (peer != nullptr && peer->recently_active()) best = std::max(best, {peer->match(), id});
+    if (peer == nullptr || peer->declines_leadership()) continue;
+    if (peer->recently_active()) best = std::max(best, {peer->match(), id});
   }
   return best.second;
 }
@@ -92,9 +93,9 @@ void Raft::step_down() {
   become_follower(term_, MemberId());
 }
 
-void Raft::set_ineligible(bool ineligible) {
-  ineligible_ = ineligible;
-  if (ineligible && role() != Role::kFollower) step_down();
+void Raft::set_candidacy(Candidacy candidacy) {
+  candidacy_ = candidacy;
+  if (candidacy == Candidacy::kNever && role() != Role::kFollower) step_down();
 }
 
 void Raft::handle_timeout_now(const Message& message) {

@@ -37,6 +37,10 @@ class Progress {
   bool recently_active() const { return recently_active_; }
   void mark_active() { recently_active_ = true; }
   void clear_active() { recently_active_ = false; }
+  // By its last heartbeat response; see Candidacy. Both are false before the first.
+  bool declines_leadership() const { return declines_leadership_ == true; }
+  bool accepts_leadership() const { return declines_leadership_ == false; }
+  void set_declines_leadership(bool declines) { declines_leadership_ = declines; }
 
   // Whether an append is due: to send new entries up to `last`, to announce `commit`, or to check
   // that earlier appends arrived.
@@ -82,6 +86,7 @@ class Progress {
   Index match_, next_;
   Index sent_commit_;  // the highest commit index sent
   bool recently_active_ = false;
+  std::optional<bool> declines_leadership_;
   uint32_t idle_ticks_ = 0;         // since the last append
   bool paused_ = false;             // probe: waiting for an append or heartbeat response
   bool check_delivery_ = false;     // replicate: check that the appends in flight arrived

@@ -67,6 +67,14 @@ struct ProposeResult {
   Index first;
 };
 
+// Whether a member wants to lead. It votes and appends in any case. Unless this is kUsual, its
+// heartbeat responses decline the leadership, so that a leader chooses another successor.
+enum class Candidacy : uint8_t {
+  kUsual,
+  kLastResort,  // it still campaigns
+  kNever,
+};
+
 class Raft {
  public:
   // `random` randomizes the election timeouts and must outlive this object.
@@ -89,8 +97,8 @@ class Raft {
   bool transfer_leadership(MemberId to);
   // Becomes a follower that knows no leader. A leader first asks its successor to campaign.
   void step_down();
-  // While set, this member votes and appends but starts no election. It steps down first.
-  void set_ineligible(bool ineligible);
+  // With kNever it steps down first.
+  void set_candidacy(Candidacy candidacy);
   // Begins a trial election, or repeats its requests. It changes no term and no vote. Returns false
   // unless this member follows a leader and could campaign. A change of the role ends the trial.
   bool run_trial();
@@ -239,7 +247,7 @@ class Raft {
   std::variant<Follower, Candidate, Leader> role_;
   MemberId leader_;
   uint32_t election_elapsed_ = 0;  // ticks since the leader's last message or the last quorum check
-  bool ineligible_ = false;
+  Candidacy candidacy_ = Candidacy::kUsual;
   uint16_t trials_ = 0;  // how many have begun; it may wrap around
   uint32_t randomized_election_timeout_ = 0;
 
@@ -250,8 +258,8 @@ class Raft {
   Index applying_;  // the last entry given to the driver to apply
 };
 
-// Returns the active voter, other than the leader, with the highest match index. Returns 0 if there
-// is none or `raft` is not the leader.
+// Returns the active voter, other than the leader, with the highest match index among those that do
+// not decline the leadership. Returns 0 if there is none or `raft` is not the leader.
 MemberId successor(const Raft& raft);
 
 // No leader that this member would follow after a crash can contradict the entries up to here.

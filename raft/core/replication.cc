@@ -206,6 +206,7 @@ void Raft::handle_heartbeat(const Message& message) {
   commit_to(message.commit);
   Message response = make_message(MessageType::kHeartbeatResponse, message.from);
   response.context = message.context;
+  response.reject = candidacy_ != Candidacy::kUsual;
   send(std::move(response));
 }
 
@@ -215,6 +216,7 @@ void Raft::handle_heartbeat_response(const Message& message) {
   Progress& peer = leader->peers.at(message.from);
   peer.mark_active();
   peer.on_heartbeat_response();
+  peer.set_declines_leadership(message.reject);
   leader->reads.record_ack(message.from, message.context);
   release_confirmed_reads(*leader);
   // The earlier kTimeoutNow may have been lost.

@@ -122,7 +122,7 @@ class Node {
   // See Network::ask_for_trial().
   void run_trial(Term term, base::Done<absl::Status> done);
   void step_down() { raft_.step_down(); }
-  void set_ineligible(bool ineligible) { raft_.set_ineligible(ineligible); }
+  void set_candidacy(core::Candidacy candidacy) { raft_.set_candidacy(candidacy); }
   void report_unreachable(MemberId member) { raft_.report_unreachable(member); }
   void report_snapshot(MemberId member, Index index) { raft_.report_snapshot(member, index); }
   // For followers that need compacted entries; see core::Raft.

@@ -29,7 +29,7 @@ bool no_transfer_is_recent(const PauseFacts& facts) {
 constexpr base::Case<PauseFacts, PauseAction> kPauseCases[] = {
     // The usual case: a healthy member leads, or is about to.
     {"others lead", {was_never_needed, no_election_is_overdue}, PauseAction::kAbstain},
-    // It can be elected now. It may be paused too, but only an attempt shows that.
+    // It can be elected now, and serves leases.
     {"voter has caught up", {has_successor, no_transfer_is_recent}, PauseAction::kTransfer},
     // This lasts until the damage is repaired, or each further pause would cost the leader again.
     {"needed", {base::otherwise}, PauseAction::kMayLead},

@@ -20,7 +20,7 @@ struct PauseFacts {
   bool leads = false;
   // Only a leader knows who has all committed entries, so the next two are false on a follower.
   bool source_has_caught_up = false;                  // the healthy peer that is to give the state
-  bool has_successor = false;                         // some voter has caught up
+  bool has_successor = false;                         // some voter that is not paused
   std::optional<base::Duration> since_transfer = {};  // its last attempt to pass the leadership on
 };
 

@@ -82,11 +82,12 @@ void Repair::follow_pause_rule() {
   if (!std::exchange(needed_as_leader_, true)) {
     KEELSON_LOG(parts_.system.logger, kWarn,
                 "the cluster has no leader; this member may campaign during its repair");
-    parts_.node.set_ineligible(false);
+    parts_.node.set_candidacy(core::Candidacy::kLastResort);
   }
   if (action == PauseAction::kTransfer) {
     transferred_at_ = now();
-    parts_.node.transfer_leadership(successor(), [](node::TransferResult) {});
+    parts_.node.transfer_leadership(core::successor(parts_.node.raft()),
+                                    [](node::TransferResult) {});
   }
 }
 
@@ -97,7 +98,7 @@ PauseFacts Repair::pause_facts() const {
   if (transferred_at_) facts.since_transfer = now() - *transferred_at_;
   facts.leads = parts_.node.raft().role() == core::Role::kLeader;
   facts.source_has_caught_up = has_caught_up(parts_.fetch.source());
-  facts.has_successor = has_caught_up(successor());
+  facts.has_successor = has_successor();
   return facts;
 }
 
@@ -109,12 +110,11 @@ bool Repair::has_caught_up(MemberId member) const {
   return peer->recently_active() && peer->match() >= raft.commit();
 }
 
-// The peer of the last attempt is known to be healthy, but it may be the one that is behind.
-MemberId Repair::successor() const {
+// A voter that has not answered a heartbeat yet may be paused too.
+bool Repair::has_successor() const {
   const core::Raft& raft = parts_.node.raft();
-  const MemberId healthy = parts_.fetch.source();
-  if (raft.members().is_voter(healthy) && has_caught_up(healthy)) return healthy;
-  return core::successor(raft);
+  const MemberId next = core::successor(raft);
+  return has_caught_up(next) && raft.progress(next)->accepts_leadership();
 }
 
 void Repair::begin_attempt() {
@@ -132,7 +132,10 @@ void Repair::begin_attempt() {
   std::vector<PeerUrls> peers = repair_sources(parts_.members.roster(), self);
   if (parts_.network != nullptr && !peers.empty())
     return parts_.fetch.search(*parts_.network, std::move(peers));
-  if (paused()) return retry(absl::UnavailableError("this member is the only voter"));
+  if (paused()) {
+    log_failure(absl::UnavailableError("this member is the only voter"));
+    return rest();
+  }
   parts_.damage.set(Damage::kUnrepairable);
   retry_after(kLateSearchInterval);
 }
@@ -196,7 +199,7 @@ absl::Status Repair::install() {
     return absl::OkStatus();
   }
   // The new state does not know which leases this member has proposed to revoke in its term.
-  parts_.node.set_ineligible(true);
+  parts_.node.set_candidacy(core::Candidacy::kNever);
   KEELSON_RETURN_IF_ERROR(parts_.install(snapshot, withheld_->members()));
   withheld_->skip_to(snapshot.index);
   parts_.metrics.repairs.add();
@@ -209,11 +212,20 @@ absl::Status Repair::install() {
   return absl::OkStatus();
 }
 
-void Repair::retry(const absl::Status& error) {
+void Repair::log_failure(const absl::Status& error) const {
   KEELSON_LOG(parts_.system.logger, kWarn, "failed to repair the database file; retrying",
               {"error", base::error_text(error)});
+}
+
+void Repair::retry(const absl::Status& error) {
+  log_failure(error);
   failures_ = std::min(failures_ + 1, kMaxFailures);
   if (failures_ < kMaxFailures) return retry_after(kFirstRetryDelay * (1 << (failures_ - 1)));
+  rest();
+}
+
+// Serves the intact keys again until the next attempt, if the damaged file is still there.
+void Repair::rest() {
   if (discarded_) return retry_after(kRestAfterFailures);
   failures_ = 0;
   catching_up_ = true;
@@ -247,7 +259,8 @@ void Repair::pause() {
   paused_ = true;
   parts_.database.suspend(true);
   leader_lost_at_.reset();
-  parts_.node.set_ineligible(!needed_as_leader_);
+  parts_.node.set_candidacy(needed_as_leader_ ? core::Candidacy::kLastResort
+                                              : core::Candidacy::kNever);
   parts_.on_pause_changed();
 }
 
@@ -255,7 +268,8 @@ void Repair::resume() {
   withheld_.reset();
   catching_up_ = false;
   paused_ = false;
-  parts_.node.set_ineligible(false);
+  if (damage() == Damage::kNone) needed_as_leader_ = false;
+  parts_.node.set_candidacy(core::Candidacy::kUsual);
   parts_.on_pause_changed();
 }
 

@@ -64,13 +64,15 @@ class Repair {
   void follow_pause_rule();
   PauseFacts pause_facts() const;
   bool has_caught_up(MemberId member) const;
-  MemberId successor() const;
+  bool has_successor() const;
   void begin_attempt();
   void on_no_peer();
   void request_state();
   void make_room();
   absl::Status install();
+  void log_failure(const absl::Status& error) const;
   void retry(const absl::Status& error);
+  void rest();
   void retry_after(base::Duration delay);
   absl::Status catch_up(Index applied);
   void pause();

@@ -68,6 +68,7 @@ MemberId Peers::electable_successor(const core::Raft& raft) const {
     if (id == parts_.self || !is_connected(id)) continue;
     ++votes;
     const core::Progress* peer = raft.progress(id);  // null once this member no longer leads
+    if (peer != nullptr && peer->declines_leadership()) continue;
     best = std::max(best, peer != nullptr ? std::tuple(peer->recently_active(), peer->match(), id)
                                           : std::tuple(false, Index(), id));
   }

@@ -26,8 +26,8 @@ class Peers {
   void update_all();
 
   backends::MembersView view(const core::Raft& raft) const;
-  // The most up-to-date connected voter, or 0 if too few voters are connected to elect one. It
-  // counts on this member's own vote.
+  // The most up-to-date connected voter that does not decline the leadership. 0 if there is none,
+  // or too few voters are connected to elect one. It counts on this member's own vote.
   MemberId electable_successor(const core::Raft& raft) const;
 
  private:

@@ -2,10 +2,12 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "backends/native/repair/pause_rule.h"
+#include "backends/native/repair/state_fetch.h"
 #include "tests/backends/state/store/trio.h"
 #include "tests/support/sanitizer.h"
 #include "tests/support/seed.h"
@@ -133,6 +135,85 @@ TEST(Repair, APausedLeaderDoesNotKeepItsTermWithTheNewState) {
       [&] { return trio.members[damaged]->metric("keelson_database_repairs_total") == 1; },
       seconds(1)));
   EXPECT_NE(trio.leader(), damaged);
+}
+
+TEST(Repair, PausedMembersDoNotPassTheLeadershipToEachOther) {
+  for (const int healthy : {0, 1, 2}) {
+    Trio trio;
+    const MemberId healthy_id = trio.members[healthy]->log().identity().member;
+    trio.network.hold_snapshots(true);
+    trio.damage_running((healthy + 1) % 3);
+    trio.damage_running((healthy + 2) % 3);
+    ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 2; }));
+    trio.network.cut_off(healthy_id, true);
+    trio.run_for(seconds(10));
+    const int paused = trio.leader();
+    ASSERT_TRUE(paused >= 0 && paused != healthy);
+    const Term term = trio.members[paused]->log().raft().term();
+    trio.run_for(seconds(12));
+    EXPECT_EQ(trio.members[paused]->log().raft().term(), term);
+    trio.network.cut_off(healthy_id, false);
+    EXPECT_TRUE(trio.run_until([&] { return trio.leader() == healthy; }, seconds(1)));
+  }
+}
+
+TEST(Repair, ALeaderThatStepsDownPassesOverAPausedMember) {
+  for (const int distance : {1, 2}) {
+    Trio trio;
+    const int leader = trio.leader();
+    const int damaged = (leader + distance) % 3, healthy = (leader + 3 - distance) % 3;
+    begin_held_repair(trio, damaged);
+    trio.run_for(seconds(1));
+    Awaited<Error> stepped_down;
+    trio.members[leader]->log().step_down(stepped_down.done());
+    ASSERT_TRUE(trio.run_until([&] { return stepped_down.ready(); }));
+    EXPECT_EQ(stepped_down.get(), Error::kNone);
+    EXPECT_EQ(trio.leader(), healthy);
+  }
+}
+
+void remove_member(Trio& trio, int removed) {
+  model::MembershipChange change;
+  change.kind = model::MembershipChange::Kind::kRemove;
+  change.member = trio.members[removed]->log().identity().member;
+  model::Command command;
+  command.body = change;
+  Awaited<model::Reply> reply;
+  trio.members[trio.leader()]->store().propose(std::move(command), reply.done());
+  ASSERT_TRUE(trio.run_until([&] { return reply.ready(); }));
+  ASSERT_EQ(reply.get().error, Error::kNone);
+  trio.run_for(seconds(1));
+  trio.members[removed].reset();
+}
+
+TEST(Repair, APausedMemberThatIsLeftAloneServesAgainWithoutARequest) {
+  Trio trio;
+  const int leader = trio.leader(), damaged = (leader + 1) % 3, other = (leader + 2) % 3;
+  begin_held_repair(trio, damaged);
+  remove_member(trio, other);
+  remove_member(trio, leader);
+  // The transfer has the time of its first byte.
+  trio.run_for(seconds(35));
+  Awaited<Error> barrier;
+  trio.members[damaged]->store().read_barrier(barrier.done());
+  ASSERT_TRUE(trio.run_until([&] { return barrier.ready(); }));
+  EXPECT_EQ(barrier.get(), Error::kNone);
+}
+
+TEST(Repair, EveryIntactPeerGetsItsTurnAndTheLeaderTheLast) {
+  const node::Network::DiskReports reports = {
+      node::DiskReport{.member = MemberId(1), .intact = true, .leads = true},
+      node::DiskReport{.member = MemberId(2), .intact = true},
+      node::DiskReport{.member = MemberId(3), .intact = false},
+      absl::UnavailableError("unreachable"),
+      node::DiskReport{.member = MemberId(5), .intact = true},
+      node::DiskReport{.member = MemberId(6), .intact = true}};
+  std::map<MemberId, uint64_t> last_tried;
+  uint64_t attempt = 0;
+  for (const size_t expected : {1u, 4u, 5u, 0u, 1u}) {
+    ASSERT_EQ(native::choose_source(reports, last_tried), expected);
+    last_tried[reports[expected]->member] = ++attempt;
+  }
 }
 
 TEST(Repair, AMemberDoesNotCampaignIfAHealthyPeerCanBeElected) {
