@@ -107,6 +107,9 @@ class Network {
   // Drops messages to unknown members. REQUIRES: none is a kSnapshot.
   virtual void send(std::vector<core::Message> messages) = 0;
   virtual void send_snapshot(OutgoingSnapshot snapshot) = 0;
+  // Makes the outgoing snapshots in flight fail soon, and drop their `write`, however slow their
+  // receivers are. Later ones are sent as usual.
+  virtual void cancel_snapshots() = 0;
 
   // The time since which `member` has been continuously connected, or nullopt if it is inactive.
   virtual std::optional<base::MonotonicTime> active_since(MemberId member) = 0;

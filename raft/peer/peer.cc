@@ -62,8 +62,15 @@ void Peer::stop() {
   messages_out_->stop();
   appends_out_->stop();
   pipeline_->stop();
+  {
+    const base::Lock lock(mutex_);
+    stopped_ = true;
+  }
+  cancel_snapshots();
+}
+
+void Peer::cancel_snapshots() {
   const base::Lock lock(mutex_);
-  stopped_ = true;
   for (const auto& weak : snapshots_) {
     if (const auto sender = weak.lock()) sender->stop();
   }

@@ -32,6 +32,7 @@ class Peer {
 
   void send(const core::Message& message);
   void send_snapshot(node::OutgoingSnapshot snapshot);
+  void cancel_snapshots();
   // Serves the peer's request for a stream.
   std::unique_ptr<base::HttpReceiver> attach(StreamKind kind,
                                              std::shared_ptr<base::HttpAnswer> responder,

@@ -157,6 +157,10 @@ void PeerNetwork::send_snapshot(node::OutgoingSnapshot snapshot) {
   peer->send_snapshot(std::move(snapshot));
 }
 
+void PeerNetwork::cancel_snapshots() {
+  for (const std::shared_ptr<Peer>& peer : impl_->peers().all()) peer->cancel_snapshots();
+}
+
 std::optional<base::MonotonicTime> PeerNetwork::active_since(MemberId member) {
   const std::shared_ptr<Peer> peer = impl_->peers().find(member);
   return peer == nullptr ? std::nullopt : peer->active_since();

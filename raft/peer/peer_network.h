@@ -65,6 +65,7 @@ class PeerNetwork final : public node::Network {
   void remove_member(MemberId member) override;
   void send(std::vector<core::Message> messages) override;
   void send_snapshot(node::OutgoingSnapshot snapshot) override;
+  void cancel_snapshots() override;
   std::optional<base::MonotonicTime> active_since(MemberId member) override;
   bool accepts_term_bound(MemberId member) override;
 

@@ -76,6 +76,7 @@ class PeerServer::Link final : public node::Network {
   void send_snapshot(node::OutgoingSnapshot snapshot) override {
     network_.send_snapshot(std::move(snapshot));
   }
+  void cancel_snapshots() override { network_.cancel_snapshots(); }
   std::optional<base::MonotonicTime> active_since(MemberId member) override {
     return network_.active_since(member);
   }

@@ -30,6 +30,9 @@ class Network::Side final : public node::Network {
     bodies.insert(body);
     all_.carry(*this, {self, std::move(snapshot.message), body});
   }
+  void cancel_snapshots() override {
+    for (const std::shared_ptr<Body>& body : bodies) *body = [](node::BodySink&) { return false; };
+  }
   std::optional<base::MonotonicTime> active_since(MemberId member) override {
     const auto found = connected_since.find(member);
     return found == connected_since.end() ? std::nullopt : std::optional(found->second);
@@ -240,7 +243,8 @@ void Network::arrive_snapshot(Parcel parcel) {
     Into into(*intake);
     bool whole = false;
     const std::shared_ptr<Body> body = parcel.body.lock();
-    if (body != nullptr && (*body)(into)) {
+    const Body write = body != nullptr ? *body : nullptr;  // the sender may cancel it meanwhile
+    if (write != nullptr && write(into)) {
       intake->finish([&](const absl::Status& status) { whole = status.ok(); });
     }
     intake.reset();

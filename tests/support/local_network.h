@@ -44,7 +44,7 @@ class LocalNetwork {
   bool deliver() {
     std::deque<Parcel> now = std::exchange(under_way_, {});
     for (Parcel& parcel : now) {
-      if (parcel.body && holds_snapshots_) {
+      if (parcel.body && holds_snapshots_ && !parcel.released) {
         held_.push_back(std::move(parcel));
       } else {
         deliver(parcel);
@@ -61,6 +61,11 @@ class LocalNetwork {
     holds_snapshots_ = on;
     for (Parcel& parcel : std::exchange(held_, {})) under_way_.push_back(std::move(parcel));
   }
+  // Lets only those arrive that are held for this member.
+  void release_snapshots_to(MemberId member) {
+    for (Parcel& parcel : held_) parcel.released = parcel.message.to == member;
+    hold_snapshots(holds_snapshots_);
+  }
   size_t held_snapshots() const { return held_.size(); }
   // If set, it sees each message that would arrive, and returns false to drop it.
   std::function<bool(const core::Message&)> filter;
@@ -70,17 +75,19 @@ class LocalNetwork {
     MemberId from;
     core::Message message;
     std::function<bool(node::BodySink&)> body;  // of a snapshot
+    bool released = false;                      // hold_snapshots() no longer applies to it
   };
   class Side final : public node::Network {
    public:
     Side(LocalNetwork& all, MemberId self) : all_(all), self_(self) {}
     ~Side() override {
       all_.inbound_.erase(self_);
-      const auto is_own_snapshot = [this](const Parcel& parcel) {
-        return parcel.from == self_ && parcel.body != nullptr;
-      };
-      std::erase_if(all_.under_way_, is_own_snapshot);
-      std::erase_if(all_.held_, is_own_snapshot);
+      const auto is_own = [this](const Parcel& parcel) { return is_own_snapshot(parcel); };
+      std::erase_if(all_.under_way_, is_own);
+      std::erase_if(all_.held_, is_own);
+    }
+    bool is_own_snapshot(const Parcel& parcel) const {
+      return parcel.from == self_ && parcel.body != nullptr;
     }
     void set_member(MemberId, std::vector<std::string>) override {}
     void remove_member(MemberId member) override { removed_.insert(member); }
@@ -93,6 +100,14 @@ class LocalNetwork {
     }
     void send_snapshot(node::OutgoingSnapshot snapshot) override {
       all_.under_way_.push_back({self_, std::move(snapshot.message), std::move(snapshot.write)});
+    }
+    void cancel_snapshots() override {
+      all_.hold_snapshots(all_.holds_snapshots_);  // all are under way until the next deliver()
+      for (Parcel& parcel : all_.under_way_) {
+        if (!is_own_snapshot(parcel)) continue;
+        parcel.body = [](node::BodySink&) { return false; };
+        parcel.released = true;
+      }
     }
     std::optional<base::MonotonicTime> active_since(MemberId member) override {
       if (!all_.reaches(member, self_)) return std::nullopt;

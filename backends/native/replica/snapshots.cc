@@ -52,6 +52,9 @@ absl::Status Snapshots::send_for_repair(MemberId to, Index at_least, Index appli
 absl::Status Snapshots::load(const core::Snapshot& snapshot, LogMembers& members) {
   parts_.metrics.installing_snapshot.set(1);
   const absl::Cleanup installed = [this] { parts_.metrics.installing_snapshot.set(0); };
+  // They pin the old state. The store waits for that to be freed, and Raft waits for the store.
+  KEELSON_CHECK(peers_.network() != nullptr, "the snapshot came through the network");
+  peers_.network()->cancel_snapshots();
   parts_.databases.replace();
   const std::shared_ptr<Database>& database = parts_.databases.get();
   KEELSON_ASSIGN_OR_RETURN(const auto checkpoint,

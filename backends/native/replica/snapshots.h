@@ -20,7 +20,8 @@ class Snapshots {
   // `applied`, has no state at `at_least` or later. OK once the transfer has begun.
   absl::Status send_for_repair(MemberId to, Index at_least, Index applied);
   // Makes the received snapshot the database file, gives its state to the store, and its membership
-  // to `members`. Blocks. An error is fatal. REQUIRES: the WAL has committed its index.
+  // to `members`. Cancels the snapshots that this member is sending. Blocks. An error is fatal.
+  // REQUIRES: the WAL has committed its index.
   absl::Status load(const core::Snapshot& snapshot, LogMembers& members);
 
  private:

@@ -58,6 +58,7 @@ class DirectNetwork {
     void send_snapshot(node::OutgoingSnapshot snapshot) override {
       transfers_.emplace_back([this, snapshot = std::move(snapshot)] { transfer(snapshot); });
     }
+    void cancel_snapshots() override {}  // no transfer waits for a receiver
     std::optional<base::MonotonicTime> active_since(MemberId member) override {
       if (!all_.at(member, [](node::Inbound&) {})) return std::nullopt;
       return base::MonotonicTime();

@@ -27,6 +27,7 @@ struct ProposalSink final : Network {
     }
   }
   void send_snapshot(OutgoingSnapshot) override {}
+  void cancel_snapshots() override {}
   std::optional<base::MonotonicTime> active_since(MemberId) override { return std::nullopt; }
   bool accepts_term_bound(MemberId) override { return true; }
 

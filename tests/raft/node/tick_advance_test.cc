@@ -14,6 +14,7 @@ struct SilentNetwork final : Network {
   void remove_member(MemberId) override {}
   void send(std::vector<core::Message>) override {}
   void send_snapshot(OutgoingSnapshot) override {}
+  void cancel_snapshots() override {}
   std::optional<base::MonotonicTime> active_since(MemberId) override { return since; }
 
   std::optional<base::MonotonicTime> since;

@@ -100,6 +100,19 @@ TEST_F(Snapshots, EndWithTheNetwork) {
   EXPECT_TRUE(arrived(false));
 }
 
+TEST_F(Snapshots, ThatAreCancelledFailAndLeaveLaterOnesAlone) {
+  send([](node::BodySink& sink) {
+    while (sink.write("more")) continue;
+    return false;
+  });
+  ASSERT_TRUE(b_.node.wait([&] { return !b_.node.snapshots.empty(); }));
+  a_.network().cancel_snapshots();
+  ASSERT_TRUE(arrived(false));
+  send([](node::BodySink& sink) { return sink.write("file"); });
+  ASSERT_TRUE(a_.node.wait([&] { return a_.node.sent.size() == 2; }));
+  EXPECT_EQ(a_.node.sent.back(), std::pair(b_.id(), true));
+}
+
 // Measuring a large store took longer than the peer waits on a silent connection.
 TEST_F(Snapshots, MayTakeLongToPrepare) {
   send([](node::BodySink& sink) {

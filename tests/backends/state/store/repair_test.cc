@@ -137,6 +137,22 @@ TEST(Repair, APausedLeaderDoesNotKeepItsTermWithTheNewState) {
   EXPECT_NE(trio.leader(), damaged);
 }
 
+// The transfer would pin the old state, and the load would wait for it with Raft stopped.
+TEST(Repair, AMemberCancelsTheSnapshotThatItSendsBeforeItLoadsOne) {
+  Trio trio;
+  const int receiver = (trio.leader() + 1) % 3, sender = (trio.leader() + 2) % 3;
+  begin_held_repair(trio, receiver);
+  trio.damage_running(sender);
+  ASSERT_TRUE(trio.run_until([&] { return trio.network.held_snapshots() == 2; }));
+  EXPECT_EQ(trio.network.failed_snapshots(), 0);
+  trio.network.release_snapshots_to(trio.members[sender]->log().identity().member);
+  ASSERT_TRUE(trio.run_until([&] { return trio.repaired(sender); }));
+  EXPECT_EQ(trio.network.failed_snapshots(), 1);
+  trio.network.hold_snapshots(false);
+  ASSERT_TRUE(trio.run_until([&] { return trio.repaired(receiver); }, seconds(40)));
+  trio.expect_healthy();
+}
+
 TEST(Repair, PausedMembersDoNotPassTheLeadershipToEachOther) {
   for (const int healthy : {0, 1, 2}) {
     Trio trio;
