@@ -9,6 +9,7 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "backends/mysql/galera_transaction.h"
 #include "backends/mysql/literals.h"
 #include "backends/mysql/server_settings.h"
 #include "backends/sql/crypt/keyring_fence.h"
@@ -54,6 +55,11 @@ constexpr std::string_view kAppend =
     "(SELECT count(*) FROM {s}log WHERE seq = @seq + 1 AND instance = $1 AND counter = $2); "
     "SELECT seq, next_index, hash FROM {s}log_head WHERE one = 1 AND seq = @seq + 1";
 
+// After the commit of kAppend on Galera.
+constexpr std::string_view kReadBack =
+    "SELECT seq, first_index + entries, hash FROM {s}log "
+    "WHERE seq = @seq + 1 AND instance = $1 AND counter = $2";
+
 // read_only does not stop a privileged user, and a global transaction_read_only does not stop an
 // older session. So this precedes every write, in the same packet. Outside stored programs, a
 // subquery with two rows is the portable way to fail (server_error.cc).
@@ -74,6 +80,12 @@ constexpr size_t kInsertBytes = size_t{256} << 10;
 bool may_write(std::string_view statement) {
   constexpr std::string_view kReads[] = {"SELECT ", "SHOW ", "SET ", "DO ", "START ", "ROLLBACK"};
   return std::ranges::none_of(kReads, [&](auto start) { return statement.starts_with(start); });
+}
+
+bool commits_implicitly(std::string_view statement) {
+  constexpr std::string_view kDefinitions[] = {"CREATE ", "ALTER ", "DROP "};
+  return std::ranges::any_of(kDefinitions,
+                             [&](auto start) { return statement.starts_with(start); });
 }
 
 std::vector<sql::Dialect::Adjustment> adjustments(const sql::Dialect& dialect) {
@@ -132,6 +144,7 @@ MysqlSession::MysqlSession(const sql::Dialect& dialect, std::unique_ptr<Connecti
       connection_(std::move(connection)),
       limit_idle_time_(limit_idle_time),
       append_(dialect.expand(kAppend)),
+      read_back_(dialect.expand(kReadBack)),
       write_guard_(dialect.expand(kWriteGuard)) {}
 
 absl::StatusOr<std::unique_ptr<MysqlSession>> MysqlSession::open(
@@ -163,6 +176,8 @@ absl::Status MysqlSession::configure() {
 
 absl::StatusOr<int64_t> MysqlSession::run(std::string_view sql, sql::Params params,
                                           sql::RowFn row) {
+  // That commit removes the savepoint too.
+  if (may_be_overruled_ && commits_implicitly(sql)) may_be_overruled_ = false;
   std::string text = may_write(sql) ? write_guard_ : "";
   append_statement(sql, params, text);
   absl::StatusOr<int64_t> rows = connection_->query(text, row);
@@ -174,8 +189,11 @@ absl::Status MysqlSession::begin(sql::Isolation isolation) {
   KEELSON_CHECK(!open_, "one transaction at a time");
   open_ = true;
   failed_ = false;
-  if (isolation == sql::Isolation::kReadCommitted)
-    return execute(absl::StrCat(limit_idle_time_ ? kLimitWriter : "", "START TRANSACTION"));
+  may_be_overruled_ = galera_ && isolation == sql::Isolation::kReadCommitted;
+  if (isolation == sql::Isolation::kReadCommitted) {
+    return execute(absl::StrCat(limit_idle_time_ ? kLimitWriter : "",
+                                galera_ ? kGaleraBegin : "START TRANSACTION"));
+  }
   return execute(absl::StrCat(limit_idle_time_ ? kLimitReader : "",
                               "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; "
                               "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"));
@@ -184,14 +202,40 @@ absl::Status MysqlSession::begin(sql::Isolation isolation) {
 absl::Status MysqlSession::commit() {
   absl::Status status =
       failed_ ? sql::error(sql::kRejected, "the transaction was rolled back: a statement failed")
-              : execute(absl::StrCat("COMMIT", kEndLimit));
+              : send_commit();
   if (status.ok()) open_ = false;
   rollback();
   return status;
 }
 
+absl::Status MysqlSession::send_commit() {
+  if (!may_be_overruled_) return execute(ending("COMMIT"));
+  // The write guard goes with the check, so that COMMIT begins its packet.
+  KEELSON_RETURN_IF_ERROR(execute(kGaleraCheck));
+  return connection_->query(ending("COMMIT"), sql::ignore_row).status();
+}
+
 void MysqlSession::rollback() {
-  if (std::exchange(open_, false)) execute(absl::StrCat("ROLLBACK", kEndLimit)).IgnoreError();
+  if (!std::exchange(open_, false)) return;
+  const absl::Status status = execute(ending("ROLLBACK"));
+  // Galera may answer with the conflict, which skips the statements that restore the settings.
+  if (status.code() == sql::kConflict) execute(ending("ROLLBACK")).IgnoreError();
+}
+
+// COMMIT or ROLLBACK, and what restores the session's settings.
+std::string MysqlSession::ending(const char* verb) const {
+  if (!galera_) return absl::StrCat(verb, kEndLimit);
+  return absl::StrCat(verb, "; ", kGaleraEnd, kEndLimit);
+}
+
+// The server decodes the batch before it takes the lock. @seq stays NULL if there is no head.
+std::string MysqlSession::append_packet(bool own_transaction) const {
+  if (!own_transaction) return absl::StrCat("SET @commands = $4, @seq = NULL; ", append_);
+  constexpr char kPrepare[] = "SET wait_timeout = 5, @commands = $4, @seq = NULL; ";
+  if (!galera_)
+    return absl::StrCat(kPrepare, "START TRANSACTION; ", append_, "; ", ending("COMMIT"));
+  return absl::StrCat(kPrepare, kGaleraBegin, "; ", append_, "; ", kGaleraCheck, "; ",
+                      ending("COMMIT"), "; ", read_back_);
 }
 
 // One packet holds the whole transaction, so no lock is held while this process could pause. It
@@ -201,19 +245,15 @@ absl::StatusOr<sql::Position> MysqlSession::append(const sql::Append& batch) {
   base::store_be64(id.data(), static_cast<uint64_t>(batch.id.instance));
   base::store_be64(&id[8], static_cast<uint64_t>(batch.id.counter));
   const bool own_transaction = !std::exchange(open_, true);
-  // The server decodes the batch before it takes the lock. @seq stays NULL if there is no head.
-  const std::string statements =
-      own_transaction
-          ? absl::StrCat("SET wait_timeout = 5, @commands = $4, @seq = NULL; START TRANSACTION; ",
-                         append_, "; COMMIT", kEndLimit)
-          : absl::StrCat("SET @commands = $4, @seq = NULL; ", append_);
   const sql::Param fence = batch.fence ? sql::Param(sql::Bytes{*batch.fence}) : sql::Param();
   std::optional<sql::Position> after;
+  int rows = 0;
   const absl::Status status =
-      run(statements,
+      run(append_packet(own_transaction),
           {batch.id.instance, batch.id.counter, batch.entries, sql::Bytes{batch.commands},
            sql::Bytes{id}, fence, batch.process},
           [&](const sql::Row& row) {
+            ++rows;
             after = {row.integer(0), static_cast<uint64_t>(row.integer(1)),
                      std::string(row.bytes(2))};
           })
@@ -225,6 +265,9 @@ absl::StatusOr<sql::Position> MysqlSession::append(const sql::Append& batch) {
     return sql::error(sql::kConnectionLost, base::error_text(status));
   KEELSON_RETURN_IF_ERROR(status);
   if (!after) return explain_refused_append(batch);
+  const bool reads_back = own_transaction && galera_;
+  if (reads_back && rows < 2)
+    return sql::error(sql::kConflict, "a commit on another Galera node has rolled the batch back");
   return *std::move(after);
 }
 

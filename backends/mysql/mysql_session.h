@@ -44,15 +44,20 @@ class MysqlSession final : public sql::Session {
   MysqlSession(const sql::Dialect& dialect, std::unique_ptr<Connection> connection,
                bool limit_idle_time);
   absl::Status configure();
+  absl::Status send_commit();
+  std::string ending(const char* verb) const;
+  std::string append_packet(bool own_transaction) const;
   absl::Status explain_refused_append(const sql::Append& batch);
 
   const std::unique_ptr<Connection> connection_;
   const bool limit_idle_time_;
   const std::string append_;  // without the start and the end of its transaction
+  const std::string read_back_;
   const std::string write_guard_;
   bool galera_ = false, binary_log_ = false;
-  bool open_ = false;    // a transaction
-  bool failed_ = false;  // a statement of it, which the server does not always roll back
+  bool open_ = false;              // a transaction
+  bool failed_ = false;            // a statement of it, which the server does not always roll back
+  bool may_be_overruled_ = false;  // by another node; see galera_transaction.h
 };
 
 }  // namespace keelson::mysql

@@ -23,6 +23,7 @@ absl::StatusCode status_code(unsigned number) {
     case 1062:  // a duplicate key
     case 1205:  // a lock timeout
     case 1213:  // a deadlock, or a conflict with another Galera node
+    case 1305:  // a missing savepoint; see galera_transaction.h
       return sql::kConflict;
     case 1021:  // the disk is full
     case 1036:  // a read-only table

@@ -1,9 +1,14 @@
 package sql
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
+	osexec "os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -65,4 +70,58 @@ func TestGalera(t *testing.T) {
 		nodes[(slices.Index(nodes, writer())+1)%3].Port)}, nil)
 	revision := harness.MustValue(c.awaitAll())(t)
 	harness.Must(t, harness.Expect(revision < 1_000_000_000, "the revision was bumped to %d", revision))
+}
+
+// Instances also write through different nodes for a moment after a failover. A node does not always report that it
+// has rolled back a transaction for another node's; about one conflict in some thousands of writes is of that kind.
+func TestGaleraWritersOnDifferentNodes(t *testing.T) {
+	nodes := harness.StartGalera(t, 2)
+	c := emptyCluster(t, nodes[0], harness.MustValue(nodes[0].CreateDatabase())(t))
+	for i, node := range nodes {
+		c.add(harness.Options{Kind: harness.MySQL, Name: fmt.Sprint("i", i), Database: harness.MySQLURL(c.database, node.Port)}, nil)
+	}
+	duration := 20 * time.Second
+	if harness.Proving() {
+		duration = 5 * time.Minute
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), duration)
+	defer cancel()
+	revisions := make([][]int64, len(nodes))
+	var writers sync.WaitGroup
+	for i, one := range c.instances {
+		client := harness.MustValue(one.Process.Client())(t)
+		defer client.Close()
+		writers.Go(func() {
+			for ctx.Err() == nil {
+				if response, err := client.Put(ctx, fmt.Sprint("key", i), "value"); err == nil {
+					revisions[i] = append(revisions[i], response.Header.Revision)
+				}
+			}
+		})
+	}
+	writers.Wait()
+
+	for i, acknowledged := range revisions {
+		harness.Must(t, harness.Expect(len(acknowledged) > 0, "instance %d acknowledged no write", i))
+	}
+	all := slices.Sorted(slices.Values(slices.Concat(revisions...)))
+	for i := 1; i < len(all); i++ {
+		harness.Must(t, harness.Expect(all[i] != all[i-1], "two writes were acknowledged at revision %d", all[i]))
+	}
+	revision := harness.MustValue(c.awaitAll())(t)
+	harness.Must(t, harness.Expect(revision < 1_000_000_000, "the revision was bumped to %d", revision))
+	t.Logf("%d writes", len(all))
+}
+
+// Dropping a table commits the transaction, which must not be taken for a rollback by another node.
+func TestGaleraKeepsNoTablesOfAFailedMigration(t *testing.T) {
+	node := harness.StartGalera(t, 1)[0]
+	url := harness.MustValue(node.CreateDatabase())(t)
+	missing := filepath.Join(t.TempDir(), "missing")
+	binary := harness.MustValue(harness.KeelsonBinary())(t)
+	out, err := osexec.CommandContext(t.Context(), binary, "migrate", "--from=snapshot:"+missing, "--to="+url).CombinedOutput()
+	harness.Must(t, harness.Expect(err != nil && strings.Contains(string(out), "does not exist"), "%v: %s", err, out))
+	harness.Must(t, harness.Expect(!strings.Contains(string(out), "1305"), "the savepoint was missed: %s", out))
+	tables := harness.MustValue(node.Exec(harness.DatabaseOf(url), "SHOW TABLES"))(t)
+	harness.Must(t, harness.Expect(tables == "", "these tables remain: %s", tables))
 }
