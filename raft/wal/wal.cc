@@ -68,6 +68,14 @@ absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64
   return fill_zero(tail, old_size, size);
 }
 
+// A crash in cut() leaves a full segment that ends at its last record, which is also what a partial
+// copy looks like (Recovered::cut_off). The added zeros are a hole, so they are no room.
+absl::Status mark_end(base::File& tail, uint64_t end, uint64_t size) {
+  if (size >= end + kFrameHead) return absl::OkStatus();
+  const absl::Status error = tail.truncate(end + kFrameHead);
+  return base::errno_of(error) == ENOSPC ? absl::OkStatus() : error;
+}
+
 // A new file with the room of a segment, under etcd's lock.
 absl::Status open_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
                           std::unique_ptr<base::File>& out) {
@@ -198,6 +206,7 @@ absl::Status Wal::open(base::FileSystem& files, const WalOptions& options,
   KEELSON_RETURN_IF_ERROR(clear_tail(tail, recovered.end));
   KEELSON_ASSIGN_OR_RETURN(uint64_t size, tail.size());
   KEELSON_RETURN_IF_ERROR(fit_tail(files, options, recovered.end, tail, size));
+  KEELSON_RETURN_IF_ERROR(mark_end(tail, recovered.end, size));
   // After a kill of the process alone, what was read may be in the page cache only.
   KEELSON_RETURN_IF_ERROR(tail.sync_all());
   KEELSON_RETURN_IF_ERROR(files.sync_dir(options.dir));

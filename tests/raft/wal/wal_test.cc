@@ -99,6 +99,25 @@ TEST(Wal, ACutSegmentEndsAtItsLastRecord) {
   EXPECT_LT(size, 8192u + 1100u);
 }
 
+TEST(Wal, AStartEndsTheLookOfAPartialCopyThatACrashInACutLeaves) {
+  tests::SimDisk disk(1);
+  ASSERT_OK(Wal::create(disk, options(), "meta"));
+  const std::string data(2 * options().segment_bytes, 'x');
+  const core::Entry entry{Term(1), Index(1), core::EntryType::kNormal, data};
+  ASSERT_OK(reopen(disk)->append({&entry, 1}, {Term(1), MemberId(7), Index(1)}));
+  Recovered before;
+  ASSERT_OK(read(disk, before));
+  ASSERT_TRUE(before.cut_off);
+
+  reopen(disk);
+  disk.crash();
+  Recovered after;
+  ASSERT_OK(read(disk, after));
+  EXPECT_FALSE(after.cut_off);
+  append(*reopen(disk), 2, "next");
+  EXPECT_THAT(all_data(disk), testing::ElementsAre(data, "next"));
+}
+
 TEST(Wal, ReleaseKeepsTheSegmentOfTheIndexAndFive) {
   tests::SimDisk disk(1);
   ASSERT_TRUE(Wal::create(disk, options(1024), "meta").ok());
