@@ -76,6 +76,10 @@ func NewMySQL(options ...string) (*MySQLServer, error) {
 	if err = m.initialize(); err == nil {
 		err = m.Start()
 	}
+	// A Galera node accepts connections a moment before it accepts statements.
+	if err == nil && slices.Contains(options, galeraOn) {
+		err = Poll(Timeout, func() error { return GaleraIsWhole([]*MySQLServer{m}) })
+	}
 	if err == nil {
 		_, err = m.Exec("mysql", "CREATE USER keelson IDENTIFIED BY 's3cret'; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, "+
 			"ALTER, INDEX, CREATE VIEW ON `k%`.* TO keelson")
