@@ -68,9 +68,11 @@ absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64
   return fill_zero(tail, old_size, size);
 }
 
-// A crash in cut() leaves a full segment that ends at its last record, which is also what a partial
-// copy looks like (Recovered::cut_off). The added zeros are a hole, so they are no room.
-absl::Status mark_end(base::File& tail, uint64_t end, uint64_t size) {
+// A last segment that ends at its last record looks like a partial copy (Recovered::cut_off). A
+// crash in cut() leaves one, and so does a write that uses up the file. The added zeros are a hole,
+// so they are no room.
+absl::Status mark_end(base::File& tail, uint64_t end) {
+  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, tail.size());
   if (size >= end + kFrameHead) return absl::OkStatus();
   const absl::Status error = tail.truncate(end + kFrameHead);
   return base::errno_of(error) == ENOSPC ? absl::OkStatus() : error;
@@ -206,7 +208,7 @@ absl::Status Wal::open(base::FileSystem& files, const WalOptions& options,
   KEELSON_RETURN_IF_ERROR(clear_tail(tail, recovered.end));
   KEELSON_ASSIGN_OR_RETURN(uint64_t size, tail.size());
   KEELSON_RETURN_IF_ERROR(fit_tail(files, options, recovered.end, tail, size));
-  KEELSON_RETURN_IF_ERROR(mark_end(tail, recovered.end, size));
+  KEELSON_RETURN_IF_ERROR(mark_end(tail, recovered.end));
   // After a kill of the process alone, what was read may be in the page cache only.
   KEELSON_RETURN_IF_ERROR(tail.sync_all());
   KEELSON_RETURN_IF_ERROR(files.sync_dir(options.dir));
@@ -286,7 +288,8 @@ absl::Status Wal::write_buffer() {
   bytes_written_ += buffer_.size();
   buffer_.clear();
   if (buffer_.capacity() > (size_t{8} << 20)) buffer_.shrink_to_fit();
-  return error;
+  KEELSON_RETURN_IF_ERROR(error);
+  return room() < kFrameHead ? mark_end(*held_.back().file, offset_) : absl::OkStatus();
 }
 
 absl::Status Wal::sync() {
