@@ -41,6 +41,9 @@ class Connection {
   // The value of a global status variable; "" if the server has none of that name.
   // REQUIRES: `name` is a plain identifier.
   absl::StatusOr<std::string> status_variable(std::string_view name);
+  // Makes all later statements fail with kConnectionLost, for a caller that cannot know the state
+  // of the session on the server.
+  void abandon() { abandoned_ = true; }
   // Whether the connection with that ID on the same server is an open one of this process.
   bool is_of_this_process(int64_t id) const;
 
@@ -57,7 +60,7 @@ class Connection {
   int64_t id_ = 0;      // on the server; a proxy's handshake names another
   std::string server_;  // its host and port, as it names them itself
   size_t max_packet_bytes_ = SIZE_MAX;
-  bool abandoned_ = false;  // a statement got no response
+  bool abandoned_ = false;  // by the caller, or because a statement got no response
   bool is_probe_ = false;   // of server_lacks_statement(), so any silence counts as a loss
 };
 

@@ -6,8 +6,8 @@
 //
 // 1. Autocommit is off during the transaction, and the remaining statements only begin another.
 // 2. The rollback also removes a savepoint, whose release before the commit then fails.
-// 3. A rollback after the release is reported if COMMIT begins a packet. Where it does not, the
-//    caller must read back what it has written.
+// 3. A rollback after the release is reported only if COMMIT is alone in its packet. Where it is
+//    not, the caller must read back what it has written.
 #pragma once
 
 namespace keelson::mysql {

@@ -35,7 +35,7 @@ constexpr char kSessionSettings[] =
 // MySQL has no timeout for idle transactions, so that of idle connections is lowered meanwhile.
 constexpr char kLimitWriter[] = "SET wait_timeout = 5; ";
 constexpr char kLimitReader[] = "SET wait_timeout = 30; ";
-constexpr char kEndLimit[] = "; SET wait_timeout = 28800";
+constexpr char kEndLimit[] = "SET wait_timeout = 28800";
 
 // The head is locked first, so the conditions see what a holder of the lock has written. $5 is the
 // batch's ID as bytes, $6 the keyring fence or NULL, and $7 the server's process or 0. The head
@@ -55,10 +55,11 @@ constexpr std::string_view kAppend =
     "(SELECT count(*) FROM {s}log WHERE seq = @seq + 1 AND instance = $1 AND counter = $2); "
     "SELECT seq, next_index, hash FROM {s}log_head WHERE one = 1 AND seq = @seq + 1";
 
-// After the commit of kAppend on Galera.
+// After the commit of kAppend on Galera. The hash tells the batch from the empty one that fences it
+// off, which has the same ID.
 constexpr std::string_view kReadBack =
     "SELECT seq, first_index + entries, hash FROM {s}log "
-    "WHERE seq = @seq + 1 AND instance = $1 AND counter = $2";
+    "WHERE seq = @seq + 1 AND instance = $1 AND counter = $2 AND hash = @hash";
 
 // read_only does not stop a privileged user, and a global transaction_read_only does not stop an
 // older session. So this precedes every write, in the same packet. Outside stored programs, a
@@ -176,8 +177,7 @@ absl::Status MysqlSession::configure() {
 
 absl::StatusOr<int64_t> MysqlSession::run(std::string_view sql, sql::Params params,
                                           sql::RowFn row) {
-  // That commit removes the savepoint too.
-  if (may_be_overruled_ && commits_implicitly(sql)) may_be_overruled_ = false;
+  if (commits_implicitly(sql)) has_savepoint_ = false;
   std::string text = may_write(sql) ? write_guard_ : "";
   append_statement(sql, params, text);
   absl::StatusOr<int64_t> rows = connection_->query(text, row);
@@ -189,7 +189,7 @@ absl::Status MysqlSession::begin(sql::Isolation isolation) {
   KEELSON_CHECK(!open_, "one transaction at a time");
   open_ = true;
   failed_ = false;
-  may_be_overruled_ = galera_ && isolation == sql::Isolation::kReadCommitted;
+  has_savepoint_ = galera_ && isolation == sql::Isolation::kReadCommitted;
   if (isolation == sql::Isolation::kReadCommitted) {
     return execute(absl::StrCat(limit_idle_time_ ? kLimitWriter : "",
                                 galera_ ? kGaleraBegin : "START TRANSACTION"));
@@ -209,23 +209,33 @@ absl::Status MysqlSession::commit() {
 }
 
 absl::Status MysqlSession::send_commit() {
-  if (!may_be_overruled_) return execute(ending("COMMIT"));
-  // The write guard goes with the check, so that COMMIT begins its packet.
-  KEELSON_RETURN_IF_ERROR(execute(kGaleraCheck));
-  return connection_->query(ending("COMMIT"), sql::ignore_row).status();
+  if (!galera_) return execute(ending("COMMIT"));
+  // The write guard goes with the check, so that COMMIT is alone in its packet.
+  const std::string checks = absl::StrCat(write_guard_, has_savepoint_ ? kGaleraCheck : "");
+  KEELSON_RETURN_IF_ERROR(connection_->query(checks).status());
+  KEELSON_RETURN_IF_ERROR(connection_->query("COMMIT").status());
+  // The commit stands, whatever becomes of the connection.
+  if (!execute(restore_settings()).ok()) connection_->abandon();
+  return absl::OkStatus();
 }
 
 void MysqlSession::rollback() {
   if (!std::exchange(open_, false)) return;
-  const absl::Status status = execute(ending("ROLLBACK"));
+  absl::Status status = execute(ending("ROLLBACK"));
   // Galera may answer with the conflict, which skips the statements that restore the settings.
-  if (status.code() == sql::kConflict) execute(ending("ROLLBACK")).IgnoreError();
+  if (status.code() == sql::kConflict) status = execute(ending("ROLLBACK"));
+  // Later statements would become part of the transaction, and seem to commit.
+  if (!status.ok()) connection_->abandon();
 }
 
-// COMMIT or ROLLBACK, and what restores the session's settings.
+// Undoes what the beginning of a transaction has set.
+std::string MysqlSession::restore_settings() const {
+  return galera_ ? absl::StrCat(kGaleraEnd, "; ", kEndLimit) : kEndLimit;
+}
+
+// `verb` is COMMIT or ROLLBACK.
 std::string MysqlSession::ending(const char* verb) const {
-  if (!galera_) return absl::StrCat(verb, kEndLimit);
-  return absl::StrCat(verb, "; ", kGaleraEnd, kEndLimit);
+  return absl::StrCat(verb, "; ", restore_settings());
 }
 
 // The server decodes the batch before it takes the lock. @seq stays NULL if there is no head.

@@ -45,6 +45,7 @@ class MysqlSession final : public sql::Session {
                bool limit_idle_time);
   absl::Status configure();
   absl::Status send_commit();
+  std::string restore_settings() const;
   std::string ending(const char* verb) const;
   std::string append_packet(bool own_transaction) const;
   absl::Status explain_refused_append(const sql::Append& batch);
@@ -55,9 +56,9 @@ class MysqlSession final : public sql::Session {
   const std::string read_back_;
   const std::string write_guard_;
   bool galera_ = false, binary_log_ = false;
-  bool open_ = false;              // a transaction
-  bool failed_ = false;            // a statement of it, which the server does not always roll back
-  bool may_be_overruled_ = false;  // by another node; see galera_transaction.h
+  bool open_ = false;           // a transaction
+  bool failed_ = false;         // a statement of it, which the server does not always roll back
+  bool has_savepoint_ = false;  // see galera_transaction.h
 };
 
 }  // namespace keelson::mysql

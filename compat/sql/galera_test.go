@@ -7,8 +7,10 @@ import (
 	osexec "os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,6 +74,14 @@ func TestGalera(t *testing.T) {
 	harness.Must(t, harness.Expect(revision < 1_000_000_000, "the revision was bumped to %d", revision))
 }
 
+// conflictDuration is how long writers on different nodes compete.
+func conflictDuration() time.Duration {
+	if harness.Proving() {
+		return 5 * time.Minute
+	}
+	return 20 * time.Second
+}
+
 // Instances also write through different nodes for a moment after a failover. A node does not always report that it
 // has rolled back a transaction for another node's; about one conflict in some thousands of writes is of that kind.
 func TestGaleraWritersOnDifferentNodes(t *testing.T) {
@@ -80,11 +90,7 @@ func TestGaleraWritersOnDifferentNodes(t *testing.T) {
 	for i, node := range nodes {
 		c.add(harness.Options{Kind: harness.MySQL, Name: fmt.Sprint("i", i), Database: harness.MySQLURL(c.database, node.Port)}, nil)
 	}
-	duration := 20 * time.Second
-	if harness.Proving() {
-		duration = 5 * time.Minute
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), duration)
+	ctx, cancel := context.WithTimeout(t.Context(), conflictDuration())
 	defer cancel()
 	revisions := make([][]int64, len(nodes))
 	var writers sync.WaitGroup
@@ -111,6 +117,39 @@ func TestGaleraWritersOnDifferentNodes(t *testing.T) {
 	revision := harness.MustValue(c.awaitAll())(t)
 	harness.Must(t, harness.Expect(revision < 1_000_000_000, "the revision was bumped to %d", revision))
 	t.Logf("%d writes", len(all))
+}
+
+// A checkpoint, a change of the keyring and a bump take several packets. Of these, only a bump can be made to conflict at will.
+func TestGaleraStoresEveryTransactionThatItAcknowledges(t *testing.T) {
+	nodes := harness.StartGalera(t, 2)
+	c := emptyCluster(t, nodes[0], harness.MustValue(nodes[0].CreateDatabase())(t))
+	c.add(harness.Options{Kind: harness.MySQL, Name: "i0", Database: harness.MySQLURL(c.database, nodes[0].Port)}, nil)
+	process := c.instances[0].Process
+	harness.Must(t, process.Stop())
+	batches := func() int {
+		return harness.MustValue(strconv.Atoi(c.ask("SET wsrep_sync_wait = 1; SELECT seq FROM keelson_log_head")))(t)
+	}
+	before := batches()
+
+	deadline := time.Now().Add(conflictDuration())
+	var acknowledged atomic.Int64
+	var writers sync.WaitGroup
+	for _, node := range slices.Concat(nodes, nodes) {
+		url := harness.MySQLURL(c.database, node.Port)
+		writers.Go(func() {
+			for time.Now().Before(deadline) {
+				if osexec.CommandContext(t.Context(), process.Binary, "bump-revision", "--by=1", "--backend-url="+url).Run() == nil {
+					acknowledged.Add(1)
+				}
+			}
+		})
+	}
+	writers.Wait()
+
+	stored := int64(batches() - before)
+	harness.Must(t, harness.Expect(acknowledged.Load() > 0, "no bump succeeded"))
+	harness.Must(t, harness.Expect(stored >= acknowledged.Load(), "%d bumps succeeded, but %d are stored", acknowledged.Load(), stored))
+	t.Logf("%d bumps succeeded, and %d are stored", acknowledged.Load(), stored)
 }
 
 // Dropping a table commits the transaction, which must not be taken for a rollback by another node.
