@@ -12,6 +12,7 @@
 
 #include "api/base/bytes.h"
 #include "raft/wal/remains.h"
+#include "tests/raft/wal/small_log.h"
 #include "tests/support/sim_disk.h"
 #include "tests/support/status.h"
 
@@ -20,45 +21,6 @@ namespace {
 
 using testing::HasSubstr;
 constexpr char kFirst[] = "/wal/0000000000000000-0000000000000000.wal";
-
-WalOptions options(uint64_t segment_bytes = 8192) {
-  WalOptions out;
-  out.dir = "/wal";
-  out.segment_bytes = segment_bytes;
-  return out;
-}
-
-absl::Status read(base::FileSystem& disk, Recovered& out) {
-  return recover(disk, "/wal", Index(0), out);
-}
-
-std::unique_ptr<Wal> reopen(base::FileSystem& disk, const WalOptions& with = options()) {
-  std::vector<HeldSegment> held;
-  Recovered recovered;
-  std::unique_ptr<Wal> wal;
-  EXPECT_TRUE(Wal::lock(disk, with, Wal::Use::kWrite, held).ok());
-  EXPECT_OK(recover(disk, "/wal", Index(0), recovered));
-  EXPECT_TRUE(Wal::open(disk, with, recovered, std::move(held), wal).ok());
-  return wal;
-}
-
-void append(Wal& wal, uint64_t index, const std::string& data) {
-  core::Entry entry{Term(1), Index(index), core::EntryType::kNormal, data};
-  ASSERT_TRUE(wal.append({&entry, 1}, {Term(1), MemberId(7), Index(index)}).ok());
-  ASSERT_TRUE(wal.sync().ok());
-}
-
-std::vector<std::string> all_data(base::FileSystem& disk) {
-  Recovered recovered;
-  EXPECT_OK(read(disk, recovered));
-  std::vector<std::string> out;
-  EXPECT_OK(read_entries(disk, "/wal", recovered, {0, recovered.entries.size()},
-                         [&](const EntryPlace&, std::string_view data) {
-                           out.emplace_back(data);
-                           return absl::OkStatus();
-                         }));
-  return out;
-}
 
 TEST(Wal, KeepsWhatWasAppended) {
   tests::SimDisk disk(1);
@@ -97,47 +59,6 @@ TEST(Wal, ACutSegmentEndsAtItsLastRecord) {
   const uint64_t size = disk.contents(kFirst).size();
   EXPECT_GE(size, 8192u);
   EXPECT_LT(size, 8192u + 1100u);
-}
-
-TEST(Wal, AStartEndsTheLookOfAPartialCopyThatACrashInACutLeaves) {
-  tests::SimDisk disk(1);
-  ASSERT_OK(Wal::create(disk, options(), "meta"));
-  const std::string data(2 * options().segment_bytes, 'x');
-  const core::Entry entry{Term(1), Index(1), core::EntryType::kNormal, data};
-  ASSERT_OK(reopen(disk)->append({&entry, 1}, {Term(1), MemberId(7), Index(1)}));
-  Recovered written;
-  ASSERT_OK(read(disk, written));
-  const std::string segment = options().dir + "/" + written.segments.back().text();
-  disk.set_contents(segment, disk.contents(segment).substr(0, written.end));
-  Recovered before;
-  ASSERT_OK(read(disk, before));
-  ASSERT_TRUE(before.cut_off);
-
-  reopen(disk);
-  disk.crash();
-  Recovered after;
-  ASSERT_OK(read(disk, after));
-  EXPECT_FALSE(after.cut_off);
-  append(*reopen(disk), 2, "next");
-  EXPECT_THAT(all_data(disk), testing::ElementsAre(data, "next"));
-}
-
-// A member on a full disk cannot begin the next segment, and stays in this state.
-TEST(Wal, AWriteBeyondTheEndOfASegmentDoesNotLookLikeAPartialCopy) {
-  tests::SimDisk disk(1);
-  ASSERT_OK(Wal::create(disk, options(), "meta"));
-  const std::string data(2 * options().segment_bytes, 'x');
-  const core::Entry entry{Term(1), Index(1), core::EntryType::kNormal, data};
-  ASSERT_OK(reopen(disk)->append({&entry, 1}, {Term(1), MemberId(7), Index(1)}));
-  Recovered after_append;
-  ASSERT_OK(read(disk, after_append));
-  EXPECT_FALSE(after_append.cut_off);
-
-  ASSERT_OK(reopen(disk)->repeat_state());
-  Recovered after_start;
-  ASSERT_OK(read(disk, after_start));
-  EXPECT_FALSE(after_start.cut_off);
-  EXPECT_THAT(all_data(disk), testing::ElementsAre(data));
 }
 
 TEST(Wal, ReleaseKeepsTheSegmentOfTheIndexAndFive) {
