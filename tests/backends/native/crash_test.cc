@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <climits>
 #include <random>
 #include <thread>
 
@@ -201,6 +202,8 @@ TEST(Crash, AFullDiskThatReservesNothingEndsTheProcessAndLosesNothing) {
       ASSERT_OK(life.start());
       life.propose({{1, std::string(5000, 'a')}, {2, "b"}});
       life.listener.settle();
+      // A checkpoint that met the full disk first would make room, by shortening the segment.
+      life.listener.withhold_checkpoints(INT_MAX);
       leave(disk, seed * 512);  // sometimes some of it fits
       life.propose({{3, std::string(30'000, 'c')}});
       life.listener.settle();
