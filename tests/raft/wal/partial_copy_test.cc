@@ -11,12 +11,18 @@
 namespace keelson::wal {
 namespace {
 
+// Creates a log with one entry, and returns its data. A sync would begin the next segment.
+std::string write_beyond_first_segment(base::FileSystem& disk) {
+  EXPECT_OK(Wal::create(disk, options(), "meta"));
+  std::string data(2 * options().segment_bytes, 'x');
+  const core::Entry entry{Term(1), Index(1), core::EntryType::kNormal, data};
+  EXPECT_OK(reopen(disk)->append({&entry, 1}, {Term(1), MemberId(7), Index(1)}));
+  return data;
+}
+
 TEST(Wal, AStartEndsTheLookOfAPartialCopyThatACrashInACutLeaves) {
   tests::SimDisk disk(1);
-  ASSERT_OK(Wal::create(disk, options(), "meta"));
-  const std::string data(2 * options().segment_bytes, 'x');
-  const core::Entry entry{Term(1), Index(1), core::EntryType::kNormal, data};
-  ASSERT_OK(reopen(disk)->append({&entry, 1}, {Term(1), MemberId(7), Index(1)}));
+  const std::string data = write_beyond_first_segment(disk);
   Recovered written;
   ASSERT_OK(read(disk, written));
   const std::string segment = options().dir + "/" + written.segments.back().text();
@@ -37,10 +43,7 @@ TEST(Wal, AStartEndsTheLookOfAPartialCopyThatACrashInACutLeaves) {
 // A member on a full disk cannot begin the next segment, and stays in this state.
 TEST(Wal, AWriteBeyondTheEndOfASegmentDoesNotLookLikeAPartialCopy) {
   tests::SimDisk disk(1);
-  ASSERT_OK(Wal::create(disk, options(), "meta"));
-  const std::string data(2 * options().segment_bytes, 'x');
-  const core::Entry entry{Term(1), Index(1), core::EntryType::kNormal, data};
-  ASSERT_OK(reopen(disk)->append({&entry, 1}, {Term(1), MemberId(7), Index(1)}));
+  const std::string data = write_beyond_first_segment(disk);
   Recovered after_append;
   ASSERT_OK(read(disk, after_append));
   EXPECT_FALSE(after_append.cut_off);
