@@ -75,7 +75,9 @@ void HistoryGuard::expect(const Choice& choice) {
   process_ = choice.server.identity.process;
   at_home_ = choice.at_home;
   may_be_outdated_ = choice.may_be_outdated;
-  claimed_ = false;
+  // A new connection to the same Galera node needs no takeover, which would lose to every append
+  // on the node that the record names.
+  if (claimed_ != choice.server.identity.id) claimed_.reset();
   awaiting_witnesses_on_.reset();
 }
 
@@ -95,7 +97,7 @@ absl::StatusOr<bool> HistoryGuard::check(Session& session, const Instance& insta
   KEELSON_ASSIGN_OR_RETURN(const Update update, update_record(session, server, stored, instance));
   const Plan& planned = update.plan;
   const absl::Status& written = update.written;
-  claimed_ = claimed_ || written.ok();
+  if (written.ok()) claimed_ = server.id;
   const ServerRecord& record = planned.record;
   if (written.ok() && (!record.witnesses.empty() || planned.bump == Bump::kUndecided)) {
     awaiting_witnesses_on_ = server;

@@ -108,7 +108,8 @@ class HistoryGuard {
   bool at_home_ = false;
   bool may_be_outdated_ = false;  // as in Choice
   bool trusts_restart_ = false;   // see is_harmless_restart()
-  bool claimed_ = false;          // the record has named it since it was chosen
+  // Its ID, if the record has named it since it was first chosen.
+  std::optional<std::string> claimed_;
   std::optional<ServerIdentity> awaiting_witnesses_on_;  // if the last check() returned false
 
   WitnessWait wait_;

@@ -88,14 +88,20 @@ absl::Status LogWriter::resolve(Session& session) {
     if (fenced.ok() || fenced.code() == kConnectionLost) return fenced;
   }
   bool found = false;
-  const absl::Status looked = session.transaction([&]() -> absl::Status {
-    KEELSON_RETURN_IF_ERROR(lock_head(session));
+  const auto look = [&]() -> absl::Status {
     KEELSON_ASSIGN_OR_RETURN(found, has_batch(session, batch.id));
     return absl::OkStatus();
+  };
+  absl::Status looked = session.transaction([&]() -> absl::Status {
+    KEELSON_RETURN_IF_ERROR(lock_head(session));
+    return look();
   });
+  // On Galera the lock loses to every append on another node, so it might never be had. If the
+  // batch arrives after this look, it makes the next sending or the empty batch fail.
+  if (looked.code() == kConflict) looked = look();
   if (looked.code() != kNoWrites) KEELSON_RETURN_IF_ERROR(looked);
   if (found) KEELSON_RETURN_IF_ERROR(deps_.reader.catch_up(session));
-  // Without the lock nothing is proven. A batch in a checkpoint may have been the empty one.
+  // Without writes the ID cannot be taken. A batch in a checkpoint may have been the empty one.
   if (found || !looked.ok() || !deps_.guard.append_error().ok()) {
     deps_.in_flight.fail(AppendFailure::kUnknown);
     return absl::OkStatus();

@@ -29,6 +29,9 @@ struct Faults {
   std::atomic<int> refused{0};     // so many appends are, as by a role without rights
   // Of the other writes, the one with this number loses a conflict, as against another Galera node.
   std::atomic<int> conflict_at{0};
+  // Every lock of the log's head loses a conflict, as while another Galera node appends steadily.
+  std::atomic<bool> loses_head{false};
+  std::atomic<bool> in_group{false};  // each `server` is a node of one Galera cluster
   // The database takes no writes. Connections that were made meanwhile take none afterwards either,
   // as where that is a setting of the role.
   std::atomic<bool> no_writes{false};
@@ -84,6 +87,8 @@ class FlakyDatabase::Flaky final : public sql::ForwardingSession {
     if (lost() || !reads_on) return cut();
     if (reads_only() && !text.starts_with("SELECT")) return no_writes();
     if (!text.starts_with("SELECT")) KEELSON_RETURN_IF_ERROR(conflict());
+    if (database_.faults_.loses_head && text.starts_with("UPDATE log_head"))
+      return sql::error(sql::kConflict, "deadlock");
     return inner_->run(text, params, row);
   }
   absl::StatusOr<bool> lock(bool wait) override {
@@ -118,6 +123,7 @@ class FlakyDatabase::Flaky final : public sql::ForwardingSession {
     if (lost()) return cut();
     KEELSON_ASSIGN_OR_RETURN(sql::ServerIdentity server, inner_->identify());
     server.id += std::to_string(server_);
+    if (database_.faults_.in_group) server.group = "cluster";
     return server;
   }
 
