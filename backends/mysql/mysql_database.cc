@@ -12,6 +12,24 @@
 
 namespace keelson::mysql {
 
+namespace {
+
+// kConnectionLost unless the other nodes will get what this connection commits.
+absl::Status check_galera_node(Connection& connection) {
+  KEELSON_ASSIGN_OR_RETURN(const std::string ready, connection.status_variable("wsrep_ready"));
+  if (ready != "ON")
+    return sql::error(sql::kConnectionLost, "the Galera node has no quorum, or is still joining");
+  // A connection keeps the value that it began with, and the node calls itself ready either way.
+  bool replicates = false;
+  const auto read = [&](const sql::Row& row) { replicates = row.integer(0) != 0; };
+  KEELSON_RETURN_IF_ERROR(connection.query("SELECT @@session.wsrep_on", read).status());
+  if (replicates) return absl::OkStatus();
+  return sql::error(sql::kConnectionLost,
+                    "the Galera node would not replicate writes, because wsrep_on is OFF");
+}
+
+}  // namespace
+
 MysqlDatabase::MysqlDatabase(MysqlOptions options)
     : options_(std::move(options)), dialect_(make_dialect(options_.schema)) {}
 
@@ -57,9 +75,8 @@ absl::StatusOr<sql::ServerRole> MysqlDatabase::read_role(Connection& connection)
                            connection.status_variable("wsrep_cluster_state_uuid"));
   if (!cluster.empty()) {
     server.key = cluster;
-    KEELSON_ASSIGN_OR_RETURN(const std::string ready, connection.status_variable("wsrep_ready"));
-    if (ready == "ON") return server;
-    return sql::error(sql::kConnectionLost, "the Galera node has no quorum, or is still joining");
+    KEELSON_RETURN_IF_ERROR(check_galera_node(connection));
+    return server;
   }
   if (!options_.dsn.check_replication) return server;
   // Replicas often lack read_only, and writing to one would start a second history.

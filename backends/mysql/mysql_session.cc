@@ -165,8 +165,9 @@ absl::Status MysqlSession::configure() {
               {}, [&](const sql::Row& row) { session.values.emplace(row.text(0), row.text(1)); }));
   binary_log_ = session.text("log_bin") == "ON";
   galera_ = session.text("wsrep_on") == "ON";
-  // Each statement then waits until this node has applied what the cluster has committed.
-  if (galera_) return execute("SET SESSION wsrep_sync_wait = 7");
+  // Each statement then waits until this node has applied what the cluster has committed. A dirty
+  // read would not wait, and would need no quorum.
+  if (galera_) return execute("SET SESSION wsrep_sync_wait = 7, wsrep_dirty_reads = 0");
   // By MySQL 8.0's default, a new primary responds before it has applied the old one's commits.
   if (session.is_in_group() && session.text("group_replication_consistency") == "EVENTUAL") {
     KEELSON_RETURN_IF_ERROR(
@@ -209,12 +210,15 @@ absl::Status MysqlSession::commit() {
 }
 
 absl::Status MysqlSession::send_commit() {
-  if (!galera_) return execute(ending("COMMIT"));
-  // The write guard goes with the check, so that COMMIT is alone in its packet.
-  const std::string checks = absl::StrCat(write_guard_, has_savepoint_ ? kGaleraCheck : "");
-  KEELSON_RETURN_IF_ERROR(connection_->query(checks).status());
-  KEELSON_RETURN_IF_ERROR(connection_->query("COMMIT").status());
-  // The commit stands, whatever becomes of the connection.
+  if (galera_) {
+    // The write guard goes with the check, so that COMMIT is alone in its packet.
+    const std::string checks = absl::StrCat(write_guard_, has_savepoint_ ? kGaleraCheck : "");
+    KEELSON_RETURN_IF_ERROR(connection_->query(checks).status());
+    KEELSON_RETURN_IF_ERROR(connection_->query("COMMIT").status());
+  } else {
+    KEELSON_RETURN_IF_ERROR(execute("COMMIT"));
+  }
+  // The commit stands, whatever becomes of this statement or of the connection.
   if (!execute(restore_settings()).ok()) connection_->abandon();
   return absl::OkStatus();
 }

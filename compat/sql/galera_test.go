@@ -7,16 +7,20 @@ import (
 	osexec "os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"keelson/compat/harness"
 	"keelson/compat/harness/linear"
 )
+
+// waitForCluster makes the next statement see what other nodes have committed.
+const waitForCluster = "SET wsrep_sync_wait = 1; "
 
 // Three instances list the nodes in different orders. No failure of one node may cost a write or cause a bump.
 func TestGalera(t *testing.T) {
@@ -92,7 +96,32 @@ func TestGaleraWritersOnDifferentNodes(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), conflictDuration())
 	defer cancel()
-	revisions := make([][]int64, len(nodes))
+	expectUniqueRevisions(ctx, t, c)
+}
+
+// A change of a table's definition rolls transactions back in the same way, also on its own node, and far more often.
+func TestGaleraWritersBesideOptimizeTable(t *testing.T) {
+	node := harness.StartGalera(t, 1)[0]
+	c := emptyCluster(t, node, harness.MustValue(node.CreateDatabase())(t))
+	c.grow(2)
+	ctx, cancel := context.WithTimeout(t.Context(), conflictDuration()/2)
+	var operator sync.WaitGroup
+	defer operator.Wait()
+	defer cancel()
+	operator.Go(func() {
+		for ctx.Err() == nil {
+			if _, err := node.Exec(c.database, "OPTIMIZE TABLE keelson_log; DO SLEEP(0.1)"); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	expectUniqueRevisions(ctx, t, c)
+}
+
+// expectUniqueRevisions writes through each instance until ctx ends. A lost write shows as a revision used twice, or as a bump.
+func expectUniqueRevisions(ctx context.Context, t *testing.T, c *cluster) {
+	revisions := make([][]int64, len(c.instances))
 	var writers sync.WaitGroup
 	for i, one := range c.instances {
 		client := harness.MustValue(one.Process.Client())(t)
@@ -124,11 +153,8 @@ func TestGaleraStoresEveryTransactionThatItAcknowledges(t *testing.T) {
 	nodes := harness.StartGalera(t, 2)
 	c := emptyCluster(t, nodes[0], harness.MustValue(nodes[0].CreateDatabase())(t))
 	c.add(harness.Options{Kind: harness.MySQL, Name: "i0", Database: harness.MySQLURL(c.database, nodes[0].Port)}, nil)
-	process := c.instances[0].Process
-	harness.Must(t, process.Stop())
-	batches := func() int {
-		return harness.MustValue(strconv.Atoi(c.ask("SET wsrep_sync_wait = 1; SELECT seq FROM keelson_log_head")))(t)
-	}
+	harness.Must(t, c.instances[0].Process.Stop())
+	batches := func() int { return c.batches(waitForCluster) }
 	before := batches()
 
 	deadline := time.Now().Add(conflictDuration())
@@ -138,7 +164,7 @@ func TestGaleraStoresEveryTransactionThatItAcknowledges(t *testing.T) {
 		url := harness.MySQLURL(c.database, node.Port)
 		writers.Go(func() {
 			for time.Now().Before(deadline) {
-				if osexec.CommandContext(t.Context(), process.Binary, "bump-revision", "--by=1", "--backend-url="+url).Run() == nil {
+				if bumpByOne(t, url) == nil {
 					acknowledged.Add(1)
 				}
 			}
@@ -163,4 +189,43 @@ func TestGaleraKeepsNoTablesOfAFailedMigration(t *testing.T) {
 	harness.Must(t, harness.Expect(!strings.Contains(string(out), "1305"), "the savepoint was missed: %s", out))
 	tables := harness.MustValue(node.Exec(harness.DatabaseOf(url), "SHOW TABLES"))(t)
 	harness.Must(t, harness.Expect(tables == "", "these tables remain: %s", tables))
+}
+
+// The node stays ready, but a connection that begins meanwhile never replicates its writes.
+func TestGaleraNodeWithReplicationOffGetsNoWrites(t *testing.T) {
+	nodes := harness.StartGalera(t, 2)
+	c := emptyCluster(t, nodes[1], harness.MustValue(nodes[0].CreateDatabase())(t))
+	c.add(harness.Options{Kind: harness.MySQL, Name: "i0", Database: harness.MySQLURL(c.database, nodes[0].Port, nodes[1].Port)}, nil)
+	harness.MustValue(nodes[0].Exec("", "SET GLOBAL wsrep_on = OFF; KILL USER keelson"))(t)
+
+	harness.Eventually(t, func() error {
+		_, err := c.instances[0].put(t.Context(), "key", "acknowledged")
+		return err
+	})
+	stored := c.ask(waitForCluster + "SELECT (SELECT count(*) FROM keelson_log WHERE commands LIKE '%acknowledged%') + " +
+		"(SELECT count(*) FROM keelson_kv)")
+	harness.Must(t, harness.Expect(stored != "0", "the other node lacks the write"))
+	err := bumpByOne(t, harness.MySQLURL(c.database, nodes[0].Port))
+	harness.Must(t, harness.Expect(err != nil && strings.Contains(err.Error(), "wsrep_on is OFF"), "a bump on that node: %v", err))
+}
+
+func TestGaleraNodeWithDirtyReadsServesNoStaleRead(t *testing.T) {
+	nodes := harness.StartGalera(t, 2)
+	harness.MustValue(nodes[0].Exec("", "SET GLOBAL wsrep_provider_options = 'pc.weight=2'"))(t) // it is a quorum by itself
+	harness.MustValue(nodes[1].Exec("", "SET GLOBAL wsrep_dirty_reads = ON"))(t)
+	c := emptyCluster(t, nodes[0], harness.MustValue(nodes[0].CreateDatabase())(t))
+	for i, node := range nodes {
+		c.add(harness.Options{Kind: harness.MySQL, Name: fmt.Sprint("i", i), Database: harness.MySQLURL(c.database, node.Port)}, nil)
+	}
+	harness.MustValue(c.awaitAll())(t)
+
+	harness.Must(t, nodes[1].Isolate(true))
+	harness.Eventually(t, func() error {
+		_, err := c.instances[0].put(t.Context(), "key", "value")
+		return err
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	response, err := c.instances[1].KV.Range(ctx, &pb.RangeRequest{Key: []byte("key")})
+	harness.Must(t, harness.Expect(err != nil, "a node without a quorum served a linearizable read: %v", response))
 }

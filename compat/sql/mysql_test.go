@@ -6,6 +6,8 @@ import (
 	"os"
 	osexec "os/exec"
 	"path/filepath"
+	"sort"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -45,6 +47,44 @@ func TestMySQLAppendOutlivesItsConnection(t *testing.T) {
 	release()
 	harness.Await(t, "the append is committed", func() bool { return c.ask("SELECT count(*) FROM keelson_log WHERE commands LIKE '%in doubt%'") == "1" })
 	harness.Must(t, harness.Expect(c.ask("SELECT max(l.seq) = max(h.seq) FROM keelson_log l, keelson_log_head h") == "1", "the head has not moved"))
+}
+
+// bumpByOne appends a batch in a transaction of several packets. Its error has the command's output.
+func bumpByOne(t *testing.T, url string) error {
+	binary, err := harness.KeelsonBinary()
+	if err != nil {
+		return err
+	}
+	if out, err := osexec.CommandContext(t.Context(), binary, "bump-revision", "--by=1", "--backend-url="+url).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
+}
+
+// batches returns how many the log has had. The statements of `prepare` run first.
+func (c *cluster) batches(prepare string) int {
+	return harness.MustValue(strconv.Atoi(c.ask(prepare + "SELECT seq FROM keelson_log_head")))(c.t)
+}
+
+// The lowest limit that admits the COMMIT makes the statement after it fail.
+func TestMySQLReportsACommitWhateverFollowsIt(t *testing.T) {
+	t.Parallel()
+	server := harness.StartMySQL(t)
+	url := harness.MustValue(server.CreateDatabase())(t)
+	c := emptyCluster(t, server, url)
+	c.grow(1)
+	harness.Must(t, c.instances[0].Process.Stop())
+
+	const highest = 255
+	lowest := 1 + sort.Search(highest, func(index int) bool {
+		limit := index + 1 // 0 is no limit
+		before := c.batches(fmt.Sprintf("ALTER USER keelson WITH MAX_QUERIES_PER_HOUR %d; FLUSH USER_RESOURCES; ", limit))
+		err := bumpByOne(t, url)
+		stored := c.batches("") > before
+		harness.Must(t, harness.Expect(stored == (err == nil), "with %d statements, stored: %v; error: %v", limit, stored, err))
+		return stored
+	})
+	harness.Must(t, harness.Expect(lowest > 1 && lowest <= highest, "the limit did not decide the outcome"))
 }
 
 func TestMySQLDumpIsLoadedUnderLiveInstances(t *testing.T) {
