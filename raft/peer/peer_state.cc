@@ -42,7 +42,10 @@ bool PeerState::has_url(std::string_view url) const {
 
 void PeerState::mark_reachable(std::string_view url) {
   const base::Lock lock(mutex_);
-  if (const size_t found = find_url(url); found < addresses_.size()) current_ = found;
+  const size_t found = find_url(url);
+  if (found == addresses_.size()) return;
+  current_ = found;
+  reachable_ = url;
 }
 
 std::optional<PeerState::Address> PeerState::address() const {
@@ -53,9 +56,19 @@ std::optional<PeerState::Address> PeerState::address() const {
 
 void PeerState::mark_unreachable(const Address& address) {
   const base::Lock lock(mutex_);
+  leave(address);
+}
+
+void PeerState::mark_refused(const Address& address) {
+  const base::Lock lock(mutex_);
+  if (address.url != reachable_) leave(address);
+}
+
+void PeerState::leave(const Address& address) {
   if (addresses_.empty() || addresses_[current_].url != address.url) return;
   if (std::ranges::count(incoming_, address.url) > 0) return;
   current_ = (current_ + 1) % addresses_.size();
+  reachable_.clear();
 }
 
 base::HttpAsk PeerState::make_request(const Address& address, std::string method,

@@ -65,6 +65,10 @@ class PeerState {
   void mark_reachable(std::string_view url);
   // Switches to the next URL, if `address` is still the current one and no stream comes from it.
   void mark_unreachable(const Address& address);
+  // For a stream that was refused because this member is unknown there. A peer that is joining
+  // does that until it has its snapshot, but so does any other process at a wrong URL. So this is
+  // mark_unreachable(), unless `address` is the one that was last found reachable.
+  void mark_refused(const Address& address);
   // Builds a request to `address` with this member's headers.
   base::HttpAsk make_request(const Address& address, std::string method, std::string path) const;
 
@@ -86,10 +90,12 @@ class PeerState {
  private:
   // Its position in addresses_, or their number.
   size_t find_url(std::string_view url) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void leave(const Address& address) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   mutable base::Mutex mutex_;
   std::vector<Address> addresses_ ABSL_GUARDED_BY(mutex_);
   size_t current_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::string reachable_ ABSL_GUARDED_BY(mutex_);  // from mark_reachable(), until it is left
   std::array<std::string, 2> incoming_ ABSL_GUARDED_BY(mutex_);  // by StreamKind
   std::array<bool, 2> outgoing_ ABSL_GUARDED_BY(mutex_) = {};
   std::optional<base::MonotonicTime> active_since_ ABSL_GUARDED_BY(mutex_);

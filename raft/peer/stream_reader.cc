@@ -29,6 +29,8 @@ class StreamReader::Receiver final : public base::HttpReceiver {
 
   void on_head(base::HttpResponse head) override {
     status_ = head.status;
+    const std::string own_cluster = base::hex_id(peer_.context.identity.cluster.value());
+    unknown_sender_ = status_ == 404 && header(head.headers, "x-etcd-cluster-id") == own_cluster;
     if (status_ != 200) return;
     frames_ = make_reader(reader_->kind_, peer_.context.identity.self, peer_.id);
     peer_.set_incoming_stream(reader_->kind_, address_.url);
@@ -70,7 +72,11 @@ class StreamReader::Receiver final : public base::HttpReceiver {
       if (!error.empty()) peer_.deactivate("read " + stream, error);
       log_change("lost TCP streaming connection with remote peer", error);
     } else {
-      peer_.mark_unreachable(address_);
+      if (unknown_sender_) {
+        peer_.mark_refused(address_);
+      } else {
+        peer_.mark_unreachable(address_);
+      }
       peer_.deactivate("dial " + stream, status_ == 0 ? std::string(error) : response_error());
     }
   }
@@ -89,6 +95,7 @@ class StreamReader::Receiver final : public base::HttpReceiver {
   const PeerState::Address address_;
   const std::shared_ptr<base::HttpSender> exchange_;
   int status_ = 0;
+  bool unknown_sender_ = false;  // a member of this cluster has said that it does not know this one
   std::unique_ptr<FrameReader> frames_;  // set once the stream is established
   std::string error_body_, error_;
 };

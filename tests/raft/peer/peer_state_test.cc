@@ -50,6 +50,25 @@ TEST_F(PeerStateTest, AStreamInOneDirectionDoesNotOutweighAFailure) {
   }
 }
 
+// The snapshot for a joining member went to its silent URL, and waited for minutes.
+TEST_F(PeerStateTest, ARefusedStreamKeepsAUrlThatHasAcceptedARequest) {
+  peer_.mark_reachable(second_);
+  peer_.mark_refused({{}, second_});
+  EXPECT_EQ(peer_.address()->url, second_);
+}
+
+// Such a URL may lead to this member itself, as the address of a container bridge does.
+TEST_F(PeerStateTest, ARefusedStreamLeavesAnyOtherUrl) {
+  peer_.mark_refused({{}, first_});
+  EXPECT_EQ(peer_.address()->url, second_);
+
+  peer_.mark_reachable(first_);
+  peer_.mark_unreachable({{}, first_});
+  peer_.mark_unreachable({{}, second_});
+  peer_.mark_refused({{}, first_});
+  EXPECT_EQ(peer_.address()->url, second_) << "it has failed since it accepted a request";
+}
+
 // A firewall may drop new connections, and leave open ones alone.
 TEST_F(PeerStateTest, AResponseFromAnotherUrlOutweighsAStream) {
   peer_.set_incoming_stream(StreamKind::kMessages, first_);
