@@ -24,9 +24,7 @@ func (c *cluster) saveCheckpoint() {
 	process := c.instances[0].Process
 	saved := "SELECT applied_seq > " + c.ask("SELECT seq FROM keelson_log_head") + " FROM keelson_checkpoint"
 	harness.Await(c.t, "a checkpoint is saved", func() bool {
-		if out, err := osexec.Command(process.Binary, "bump-revision", "--by=1", "--backend-url="+process.Database).CombinedOutput(); err != nil {
-			c.t.Fatalf("%v: %s", err, out)
-		}
+		harness.Must(c.t, bumpByOne(c.t, process.Database))
 		return harness.Poll(time.Second, func() error { return harness.Expect(c.ask(saved) == "1", "not saved") }) == nil
 	})
 }
