@@ -34,7 +34,8 @@ var kineGoals = []goal{
 	{"update", "update: CPU us", cpuOf, atMost(.15)},
 	{"get", "get: CPU us", cpuOf, atMost(.05)},
 	{"list", "list of 10,000: per second", rateOf, atLeast(20)},
-	{"watch", "event at one of 50 watchers: p99 ms", p99Of, atMost(.1)},
+	{"paced watch", "event at one of 50 watchers, at 200 updates/s: p99 ms", func(s sample) float64 { return s.p99AfterResponse }, noGoal},
+	{"watch", "the same at each store's limit: p99 ms", p99Of, atMost(.1)},
 	{"paced watch", "watch delay at 200 updates/s: p50 ms", p50Of, noGoal},
 	{"paced watch", "watch delay at 200 updates/s: p99 ms", p99Of, atMost(.5)},
 	{"watch", "resident with 50 watchers: MiB", rssOf, atMost(1)},
@@ -96,7 +97,7 @@ func (c comparison) run() (bool, error) {
 		return false, err
 	}
 	r.noteSizes()
-	r.note("The watch delay counts from when an update was due, so it includes the commit.")
+	r.note("An event's time counts from the response to its update. The watch delay counts from when the update was due, so it includes the commit.")
 	return r.report("kine", c.title)
 }
 

@@ -72,10 +72,10 @@ func (k kubernetes) populate(t *target) (*apiServers, error) {
 func (a *apiServers) loops() []namedLoop {
 	every := func(rate float64) time.Duration { return time.Duration(float64(time.Second) / rate) }
 	return []namedLoop{
-		{renewals, openLoop{every(a.renewalRate()), a.duration, 1000, queueLimit}, a.renew},
-		{podChurn, openLoop{every(a.podRate()), a.duration, 100, queueLimit}, a.podLifecycle},
-		{podLists, openLoop{listInterval, a.duration, 2, queueLimit}, a.listPods},
-		{compactions, openLoop{a.compactionInterval(), a.duration, 1, a.compactionInterval()}, a.compact},
+		{renewals, openLoop{every: every(a.renewalRate()), duration: a.duration, workers: 1000, patience: queueLimit}, a.renew},
+		{podChurn, openLoop{every: every(a.podRate()), duration: a.duration, workers: 100, patience: queueLimit}, a.podLifecycle},
+		{podLists, openLoop{every: listInterval, duration: a.duration, workers: 2, patience: queueLimit}, a.listPods},
+		{compactions, openLoop{every: a.compactionInterval(), duration: a.duration, workers: 1, patience: a.compactionInterval()}, a.compact},
 	}
 }
 

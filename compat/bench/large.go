@@ -111,7 +111,7 @@ func (t *target) startAndRead() (time.Duration, error) {
 }
 
 // pausing measures the worst put of a load that runs while `size.compacted` revisions are compacted
-// (worst) and of the same load without any compaction before it (p99 holds that worst).
+// and of the same load without any compaction before it.
 func pausing(t *target, size sizes) (sample, error) {
 	keys := size.compacted / 2
 	for range 3 { // two of three revisions of each key go
@@ -123,20 +123,16 @@ func pausing(t *target, size sizes) (sample, error) {
 			return sample{}, err
 		}
 	}
-	now, err := t.client(0).Get(context.Background(), "none")
+	revision, err := t.revision()
 	if err != nil {
 		return sample{}, err
 	}
-	revision := now.Header.Revision
 	without, err := putLoad(t, size.pauseLoad, nil)
 	if err != nil {
 		return sample{}, err
 	}
-	with, err := putLoad(t, size.pauseLoad, func(ctx context.Context) error {
-		_, err := t.client(0).Compact(ctx, revision, clientv3.WithCompactPhysical())
-		return err
-	})
-	with.p99 = without.worst
+	with, err := putLoad(t, size.pauseLoad, t.compactTo(revision))
+	with.worstWithout = without.worst
 	if err == nil {
 		with.slices, with.longSlices, err = compactionSlices(t)
 	}
@@ -174,25 +170,15 @@ func compactionSlices(t *target) (all, long float64, err error) {
 func putLoad(t *target, atLeast time.Duration, beside func(context.Context) error) (sample, error) {
 	const loaders = 20
 	return measured(t, func() (int, []time.Duration, error) {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+		ctx, cancel := context.WithTimeout(context.Background(), besideTimeout)
 		defer cancel()
-		end := make(chan error, 1)
-		go func() {
-			time.Sleep(atLeast / 10)
-			start, err := time.Now(), error(nil)
-			if beside != nil {
-				err = beside(ctx)
-			}
-			time.Sleep(max(0, atLeast*9/10-time.Since(start)))
-			end <- err
-		}()
 		var group sync.WaitGroup
 		stop := make(chan struct{})
 		all, errs := make([][]time.Duration, loaders), make([]error, loaders)
 		for i := range loaders {
 			group.Go(func() { all[i], errs[i] = putUntil(ctx, t, i, stop) })
 		}
-		err := <-end
+		err := runBeside(atLeast, beside)
 		close(stop)
 		group.Wait()
 		var latencies []time.Duration

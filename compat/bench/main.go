@@ -25,6 +25,8 @@ const usage = `usage: ./dev bench [FLAG...]
 
 Runs, for -run:
   headline     three members with mTLS, 4 KiB objects, 100 callers and one
+  steady       the same members while they rewrite -objects objects, with watchers and compactions
+  small        a store of 1 MB while it is idle, and its restart: one member, three, and SQLite against kine
   single       one member in plaintext, 1 KiB objects; also encryption, authentication, backup and quotas
   large-store  memory, restart, slowest write and bytes written with -objects objects
   growth       Keelson's CPU per create and hot get with -objects objects, and with a tenth of them
@@ -43,7 +45,7 @@ var (
 	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
-		"rounds of every phase (default 5; 3 for headline, tenants, ordinary and -kine; 1 for large-store, growth, cluster and disks, and with "+
+		"rounds of every phase (default 5; 3 for headline, tenants, ordinary and -kine; 1 for steady, small, large-store, growth, cluster and disks, and with "+
 			"-short; -run all has 3 for headline, single, tenants and ordinary, 9 for the cost of features, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
@@ -58,13 +60,15 @@ var (
 
 	authToken = flag.String("auth-token", "simple", "the server's --auth-token in the phase \"authenticated\"")
 
-	objects    = flag.Int("objects", 0, "objects of large-store (default 400,000) and of growth (default 2,000,000); changes of undo (default 1,000,000)")
+	objects = flag.Int("objects", 0,
+		"objects of steady (default 20,000), of large-store (default 400,000) and of growth (default 2,000,000); changes of undo (default 1,000,000)")
 	valueBytes = flag.Int("value-bytes", 0,
-		"size of an object in headline, large-store and cluster (default 4096), and in growth (default 1024)")
+		"size of an object in headline, steady, large-store and cluster (default 4096), and in growth (default 1024)")
 	memoryLimit = flag.Int64("memory-limit-bytes", 0, "Keelson's --memory-limit-bytes, against etcd and in growth")
 	coldRestart = flag.Bool("cold", false, "large-store: evict the data files from the page cache before the restart")
 	nodes       = flag.Int("nodes", 0, "cluster: nodes, each of which renews its lease every 10 s (default 100,000)")
-	duration    = flag.Duration("duration", 0, "how long a load lasts in cluster (default 1m), tenants (default 20s), ordinary (default 6s) and disks (default 15s)")
+	duration    = flag.Duration("duration", 0,
+		"how long a load lasts in cluster and small (default 1m), tenants (default 20s), ordinary (default 6s) and disks (default 15s)")
 )
 
 // A run prints its tables and tells whether all their goals were met.
@@ -72,11 +76,11 @@ type run func() (bool, error)
 
 var runs = map[string]run{
 	"headline": headline, "single": againstEtcd, "large-store": largeStore, "growth": growth, "cluster": clusterLoad,
-	"tenants": tenants, "ordinary": ordinary, "disks": disks, "undo": undoRun,
+	"tenants": tenants, "ordinary": ordinary, "disks": disks, "undo": undoRun, "steady": steady, "small": small,
 }
 
 // allRuns are those of -run all.
-var allRuns = []run{headline, againstEtcd, largeStore, growth, clusterLoad, tenants, ordinary, disks, clusters(3), againstKine}
+var allRuns = []run{headline, steady, small, againstEtcd, largeStore, growth, clusterLoad, tenants, ordinary, disks, clusters(3), againstKine}
 
 func runningAll() bool { return *runNames == "all" }
 

@@ -28,6 +28,11 @@ type sample struct {
 	written            float64    // MiB that reached the block device
 	share              float64    // of an open loop: the percentage of the offered operations that succeeded
 	failed             float64    // of disks: requests that did not succeed
+	worstWithout       float64    // of a compaction: `worst` of the same load without one
+	p99AfterResponse   float64    // of paced events, in milliseconds from the response to their update
+	workingSet         float64    // MiB at the end of the phase, as the kubelet counts them
+	peakResident       float64    // MiB, since the start of the process
+	counters                      // of all members
 	serial             serialTime // of the first member
 }
 
@@ -41,12 +46,13 @@ type meter struct {
 	pids   []int
 	before time.Duration
 	serial serialTime
+	counts counters
 	start  time.Time
 }
 
 func startMeter(pids []int) (*meter, error) {
 	before, err := figures.CPUTime(pids)
-	return &meter{pids: pids, before: before, serial: readSerialTime(pids[0]), start: time.Now()}, err
+	return &meter{pids: pids, before: before, serial: readSerialTime(pids[0]), counts: readCounters(pids), start: time.Now()}, err
 }
 
 // stop ends the phase; `latencies` are those of its calls, in any order.
@@ -59,6 +65,7 @@ func (m *meter) stop(ops int, latencies []time.Duration) (sample, error) {
 	s.cpu = (after - m.before).Seconds()
 	serial := readSerialTime(m.pids[0])
 	s.serial = serialTime{serial.log - m.serial.log, serial.apply - m.serial.apply}
+	s.counters = readCounters(m.pids).since(m.counts)
 	for _, pid := range m.pids {
 		resident, anon, err := memoryMiB(pid)
 		if err != nil {

@@ -14,6 +14,7 @@ type openLoop struct {
 	duration time.Duration
 	workers  int
 	patience time.Duration
+	stop     <-chan struct{} // if it is closed before the duration has passed, no further operation is offered
 }
 
 // completion is an operation that succeeded. Its latency counts from when it was due, so it includes the queueing.
@@ -53,11 +54,24 @@ func (l openLoop) run(start time.Time, call func(ctx context.Context, i int) err
 		if early := time.Duration(i)*l.every - time.Since(start); early > 0 {
 			time.Sleep(early)
 		}
+		if l.stopped() {
+			result.offered = i
+			break
+		}
 		queue <- i
 	}
 	close(queue)
 	group.Wait()
 	return result
+}
+
+func (l openLoop) stopped() bool {
+	select {
+	case <-l.stop:
+		return true
+	default:
+		return false
+	}
 }
 
 func (r *loopResult) add(c completion, err error) {
@@ -73,12 +87,16 @@ func (r *loopResult) add(c completion, err error) {
 // sample gives the latencies and the share of the offered operations that succeeded.
 func (r loopResult) sample() sample {
 	s := sample{ops: float64(len(r.completed)), share: 100 * float64(len(r.completed)) / float64(r.offered)}
+	s.took(r.latencies())
+	return s
+}
+
+func (r loopResult) latencies() []time.Duration {
 	latencies := make([]time.Duration, len(r.completed))
 	for i, c := range r.completed {
 		latencies[i] = c.latency
 	}
-	s.took(latencies)
-	return s
+	return latencies
 }
 
 // timeline is one server's latency over time.

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,14 +34,73 @@ func memoryMiB(pid int) (resident, anon float64, err error) {
 	return resident, anon, err
 }
 
+func peakResidentMiB(pid int) (float64, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0, err
+	}
+	return statusMiB(string(text), "VmHWM")
+}
+
+// mappedMiB is how much a process has read from the files below a directory by mapping them, as etcd does.
+func mappedMiB(pid int, directory string) (float64, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps", pid))
+	if err != nil {
+		return 0, err
+	}
+	sum := 0.0
+	for _, mapping := range strings.Split(string(text), " "+directory+"/")[1:] {
+		resident, err := statusMiB(mapping, "Rss")
+		if err != nil {
+			return 0, err
+		}
+		sum += resident
+	}
+	return sum, nil
+}
+
 func statusMiB(status, name string) (float64, error) {
-	for line := range strings.Lines(status) {
-		if fields := strings.Fields(line); len(fields) == 3 && fields[0] == name+":" {
-			kib, err := strconv.ParseFloat(fields[1], 64)
-			return kib / 1024, err
+	kib, err := namedNumber(status, name)
+	return kib / 1024, err
+}
+
+// namedNumber finds the line "NAME: NUMBER" in a file of /proc.
+func namedNumber(text, name string) (float64, error) {
+	for line := range strings.Lines(text) {
+		if fields := strings.Fields(line); len(fields) >= 2 && fields[0] == name+":" {
+			return strconv.ParseFloat(fields[1], 64)
 		}
 	}
 	return 0, fmt.Errorf("the process has no %s; it may have exited", name)
+}
+
+// counters are what the kernel has counted for some processes.
+type counters struct {
+	wakeUps float64 // times that one of the present threads has slept
+	faults  float64 // of pages, without I/O
+	read    float64 // MiB from files, pipes and, by read(2), sockets
+}
+
+func (c counters) since(earlier counters) counters {
+	return counters{c.wakeUps - earlier.wakeUps, c.faults - earlier.faults, c.read - earlier.read}
+}
+
+// readCounters counts nothing for a process or thread that has ended.
+func readCounters(pids []int) (sum counters) {
+	number := func(path, name string) float64 {
+		text, _ := os.ReadFile(path)
+		value, _ := namedNumber(string(text), name)
+		return value
+	}
+	for _, pid := range pids {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // fails only for a malformed pattern
+		for _, thread := range threads {
+			sum.wakeUps += number(thread, "voluntary_ctxt_switches")
+		}
+		sum.faults += float64(figures.MinorFaults(pid))
+		sum.read += number(fmt.Sprintf("/proc/%d/io", pid), "rchar") / (1 << 20)
+	}
+	return sum
 }
 
 // watchMemory samples the members' anonymous memory, across restarts, until the returned function is called. That

@@ -21,6 +21,7 @@ var generatedBlock = regexp.MustCompile(`(?s)(<!-- bench:(\S+) -->\n)(.*?)(<!-- 
 // summaryFigures are the rows that the README repeats, by the name of their table.
 var summaryFigures = map[string][]string{
 	"headline":    {"create, 100 callers: CPU us", "get, 100 callers: CPU us", "create, 100 callers: per second"},
+	"steady":      {"update: CPU us"},
 	"large-store": {"restart after SIGKILL: s", "anonymous memory at its peak: MiB"},
 	"tenants":     {"beside the flood: p99 ms", "writes of the flood: per second"},
 	"kine":        {"create: per second"},

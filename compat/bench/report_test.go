@@ -127,7 +127,7 @@ func TestReportWritesNothingOnError(t *testing.T) {
 func TestNamesOfFigures(t *testing.T) {
 	for name, goals := range map[string][]goal{"headline": headlineGoals, "single": etcdGoals, "large-store": largeStoreGoals(),
 		"growth": growthGoals, "cluster": clusterGoals, "members": memberGoals, "kine": kineGoals, "tenants": tenantGoals,
-		"ordinary": ordinaryGoals(1)} {
+		"ordinary": ordinaryGoals(1), "steady": steadyGoals, "small": append(idleGoals(noGoal), restartGoals...)} {
 		for _, figure := range summaryFigures[name] {
 			if !slices.ContainsFunc(goals, func(g goal) bool { return g.what == figure }) {
 				t.Errorf("%s does not measure %q", name, figure)

@@ -118,6 +118,9 @@ func (r *runner) all() error {
 	if err := r.loaded("restart", r.size.stored, r.size.rounds, restart); err != nil {
 		return err
 	}
+	if err := r.loaded("paced compaction", 0, r.size.pauseTimes, pacedPausing); err != nil {
+		return err
+	}
 	return r.loaded("compaction", 0, r.size.pauseTimes, pausing)
 }
 
@@ -237,6 +240,9 @@ func remarks(s sample) string {
 	text := ""
 	if s.whole > 0 {
 		text += fmt.Sprintf(", %.2f s CPU in all", s.whole)
+	}
+	if s.worstWithout > 0 {
+		text += fmt.Sprintf(", worst %.1f ms without a compaction", s.worstWithout)
 	}
 	if s.beside > 0 {
 		text += fmt.Sprintf(", beside %.0f/s", s.beside)

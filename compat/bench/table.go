@@ -40,9 +40,13 @@ var etcdGoals = []goal{
 	{"large list", "two large lists at once: s until both", worstSeconds, atMost(.05)},
 	{"restart", "start-up: ms", p50Of, atMost(.5)},
 	{"restart", "resident after restart and a list: MiB", rssOf, atMost(.7)},
-	{"compaction", "slowest put during a compaction: ms", worstOf, noGoal},
-	{"compaction", "slowest put of the same load without one: ms", p99Of, noGoal}, // see pausing()
+	{"paced compaction", "slowest put " + atOfferedRate + " during a compaction: ms", worstOf, atMost(.5)},
+	{"paced compaction", "slowest put " + atOfferedRate + " without one: ms", worstWithoutOf, atMost(.5)},
+	{"compaction", "slowest put at each store's limit during a compaction: ms", worstOf, noGoal},
+	{"compaction", "slowest put at each store's limit without one: ms", worstWithoutOf, noGoal},
 }
+
+func worstWithoutOf(s sample) float64 { return s.worstWithout }
 
 func worstSeconds(s sample) float64 { return s.worst / 1e3 }
 
@@ -159,7 +163,7 @@ func (r *runner) reportPause(to io.Writer) bool {
 		if len(samples) == 0 {
 			continue
 		}
-		with, without := medianOf(samples, worstOf), medianOf(samples, p99Of)
+		with, without := medianOf(samples, worstOf), medianOf(samples, worstWithoutOf)
 		_, _ = fmt.Fprintf(to, pauseNote+"%d revisions under load, %s: worst put %.1f ms, without %.1f ms, ratio %.2f",
 			r.size.compacted, server, with, without, with/without)
 		if server == "keelson" {

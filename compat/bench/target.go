@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"keelson/compat/harness"
+	"keelson/compat/localkube"
 )
 
 const (
@@ -33,6 +35,7 @@ type shape struct {
 	mutualTLS  bool // for clients and peers
 	valueBytes int
 	unique     bool // every write has a new random value, instead of the same one
+	inCgroup   bool // all members share one, for their working set
 	// As in condition.
 	unevenSyncs bool
 	roundTrip   time.Duration // with mutualTLS only
@@ -88,6 +91,9 @@ type target struct {
 	value   string
 	unique  bool           // see shape
 	lines   *harness.Lines // between the members, if they are apart
+	// With shape.inCgroup, one of them is set.
+	cgroup   *localkube.MemoryCgroup
+	noCgroup error
 }
 
 // openTarget starts a fresh server, or a cluster, in a folder of its own below `root`.
@@ -106,6 +112,12 @@ func openTarget(c contender, root string, s shape) (*target, error) {
 	if s.unevenSyncs {
 		if options.Before, err = harness.UnevenSyncs(folder); err != nil {
 			return nil, err
+		}
+	}
+	t := &target{name: c.name, folder: folder, objects: map[string][]int64{}, value: randomValue("", s.valueBytes), unique: s.unique}
+	if s.inCgroup {
+		if t.cgroup, t.noCgroup = localkube.NewMemoryCgroup("keelson-bench-" + filepath.Base(folder)); t.noCgroup == nil {
+			options.Before = append(t.cgroup.Before(), options.Before...)
 		}
 	}
 	servers, lines := make([]*harness.Server, 1), harness.NewLines()
@@ -129,10 +141,10 @@ func openTarget(c contender, root string, s shape) (*target, error) {
 		servers[0], err = harness.New(options)
 	}
 	if err != nil {
+		t.removeCgroup()
 		return nil, err
 	}
-	t := &target{name: c.name, folder: folder, server: servers[0], members: servers, lines: lines,
-		objects: map[string][]int64{}, value: randomValue("", s.valueBytes), unique: s.unique}
+	t.server, t.members, t.lines = servers[0], servers, lines
 	return t, t.connect()
 }
 
@@ -164,6 +176,16 @@ func (t *target) close() {
 	}
 	t.lines.Close()
 	_ = os.RemoveAll(t.folder)
+	t.removeCgroup()
+}
+
+func (t *target) removeCgroup() {
+	if t.cgroup == nil {
+		return
+	}
+	if err := t.cgroup.Remove(); err != nil {
+		progress("  a cgroup is left behind: %v", err)
+	}
 }
 
 func (t *target) pids() []int {

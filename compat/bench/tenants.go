@@ -73,7 +73,7 @@ func (r *runner) tenantsRound(t *target, length time.Duration) error {
 		t.clients = append(t.clients, client)
 	}
 	offer := func(length time.Duration) loopResult {
-		loop := openLoop{time.Second / (others * tenantRate), length, 200, queueLimit}
+		loop := openLoop{every: time.Second / (others * tenantRate), duration: length, workers: 200, patience: queueLimit}
 		return loop.run(time.Now(), func(ctx context.Context, i int) error {
 			tenant, turn := i%others, i/others
 			if object := turn / 2 % tenantObjects; i%2 == 0 {

@@ -131,11 +131,16 @@ func runPacedWatch(t *target, size sizes) (sample, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	watchers, done := openWatchers(ctx, t, size.updates)
-	return measured(t, func() (int, []time.Duration, error) {
+	responded := make([]time.Time, size.updates)
+	s, err := measured(t, func() (int, []time.Duration, error) {
 		const every = time.Second / pacedRate
 		loop := openLoop{every: every, duration: time.Duration(size.updates) * every, workers: updaters, patience: time.Minute}
 		start := time.Now()
-		result := loop.run(start, func(ctx context.Context, i int) error { return t.swap(ctx, i, listPrefix, i) })
+		result := loop.run(start, func(ctx context.Context, i int) error {
+			err := t.swap(ctx, i, listPrefix, i)
+			responded[i] = time.Now()
+			return err
+		})
 		if len(result.completed) != size.updates {
 			return 0, nil, errors.Join(fmt.Errorf("%d of %d updates succeeded", len(result.completed), size.updates), result.firstError)
 		}
@@ -146,6 +151,17 @@ func runPacedWatch(t *target, size sizes) (sample, error) {
 		}
 		return delivered(watchers, due)
 	})
+	if err != nil {
+		return s, err
+	}
+	acknowledged := map[int64]time.Time{}
+	for i, revision := range t.objects[listPrefix][:size.updates] {
+		acknowledged[revision] = responded[i]
+	}
+	_, delays, err := delivered(watchers, acknowledged)
+	slices.Sort(delays)
+	s.p99AfterResponse = quantile(delays, .99)
+	return s, err
 }
 
 // delivered counts what came and how late; anything missing or out of order is an error.

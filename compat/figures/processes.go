@@ -88,17 +88,27 @@ func children(pid int) (pids []int) {
 	return pids
 }
 
-func endedChildrenCPU(pid int) time.Duration {
+// statField gives a field of /proc/PID/stat by its number in proc(5), or 0 for a process that has ended.
+func statField(pid, number int) int {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	// The name may have spaces. What follows it begins with the third field of proc(5).
+	// The name may have spaces. What follows it begins with the third field.
 	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-	const cutime, cstime = 16 - 3, 17 - 3
-	if len(fields) <= cstime {
+	if len(fields) <= number-3 {
 		return 0
 	}
-	user, _ := strconv.Atoi(fields[cutime])
-	system, _ := strconv.Atoi(fields[cstime])
-	return time.Duration(user+system) * clockTick
+	value, _ := strconv.Atoi(fields[number-3])
+	return value
+}
+
+func endedChildrenCPU(pid int) time.Duration {
+	const cutime, cstime = 16, 17
+	return time.Duration(statField(pid, cutime)+statField(pid, cstime)) * clockTick
+}
+
+// MinorFaults counts the page faults of a process that needed no I/O.
+func MinorFaults(pid int) int {
+	const minflt = 10
+	return statField(pid, minflt)
 }
 
 // proportionalSetSize is in bytes, and 0 for a process that has ended.

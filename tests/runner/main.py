@@ -204,7 +204,7 @@ def main(command: str, arguments: list[str]) -> int:
         return soak(arguments)
     if command == "bench":
         words = {word for argument in arguments for word in argument.lstrip("-").replace("=", ",").split(",")}
-        tools = ("etcd", "kine") if words & {"kine", "all"} else ("etcd",)
+        tools = ("etcd", "kine") if words & {"kine", "small", "all"} else ("etcd",)
         kubernetes = ("kube-apiserver", "kube-controller-manager") if "undo" in words else ()
         return measure("bench", arguments, tools + kubernetes)
     return test(command, arguments)
