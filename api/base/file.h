@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,6 +70,9 @@ class File {
   // Reserves [0, size) so that later writes change no metadata; the new bytes read as zero.
   virtual absl::Status allocate(uint64_t size) = 0;
   virtual absl::StatusOr<uint64_t> size() = 0;
+  // From this offset on, the file has only holes and reserved space, which read as zeros. None if
+  // the file system does not tell.
+  virtual std::optional<uint64_t> data_end() { return std::nullopt; }
   // How many names the file has left (st_nlink).
   virtual absl::StatusOr<uint64_t> names() = 0;
   // Whether another handle or mapping of the file exists, in any process. Handles that cannot read

@@ -120,6 +120,11 @@ void append_crc_frame(std::string& out, uint32_t crc) {
   out.append(padding, '\0');
 }
 
+uint64_t frame_size(std::string_view start) {
+  const FrameLength length = decode_length(base::load_le64(start.data()));
+  return kFrameHead + length.record + length.padding;
+}
+
 FrameResult read_frame(std::string_view rest, Record& out, size_t& size) {
   size = 0;
   if (rest.empty()) return FrameResult::kEnd;

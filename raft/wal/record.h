@@ -60,6 +60,8 @@ enum class FrameResult {
   kShort,    // the frame is longer than what is left
   kDamaged,  // the record does not parse
 };
+// The size of a frame with its padding, by its length field. REQUIRES: `start` has that field.
+uint64_t frame_size(std::string_view start);
 // Reads the frame at the start of `rest`, which goes to the end of the segment. `size` is the whole
 // frame with its padding (kRecord, kDamaged).
 FrameResult read_frame(std::string_view rest, Record& out, size_t& size);

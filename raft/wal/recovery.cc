@@ -11,6 +11,7 @@
 #include "api/base/status.h"
 #include "raft/core/codec.h"
 #include "raft/wal/remains.h"
+#include "raft/wal/segment_reader.h"
 
 namespace keelson::wal {
 
@@ -26,24 +27,32 @@ absl::Status at(const SegmentName& segment, uint64_t offset, const absl::Status&
 }
 
 // `from_disk`: not what a failed sync of an earlier process has left in memory.
-absl::Status read_file(base::FileSystem& files, const std::string& path, bool from_disk,
-                       std::string& out) {
-  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
-                           files.open(path, OpenMode::kRead, 0));
+absl::StatusOr<std::unique_ptr<SegmentReader>> open_reader(base::FileSystem& files,
+                                                           const std::string& path,
+                                                           bool from_disk) {
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file, files.open(path, OpenMode::kRead, 0));
   if (from_disk) file->forget_cached();
-  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
-  return file->read_at(0, size, out);
+  return SegmentReader::open(std::move(file));
 }
 
 // Without the zeros at the end, and none at all where there is no room for it.
-absl::Status write_copy(base::FileSystem& files, const std::string& path, std::string_view bytes) {
+absl::Status copy_segment(base::FileSystem& files, const std::string& from, const std::string& to) {
+  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<SegmentReader> reader,
+                           open_reader(files, from, false));
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
-                           files.open(path, OpenMode::kCreate, 0600));
-  absl::Status error = file->write_at(0, bytes.substr(0, bytes.find_last_not_of('\0') + 1));
+                           files.open(to, OpenMode::kCreate, 0600));
+  absl::Status error = reader->copy_to(*file);
   if (error.ok()) error = file->sync_all();
-  if (!error.ok()) (void)files.remove(path);
+  if (!error.ok()) (void)files.remove(to);
   return error;
 }
+
+// A good record, and where it was read.
+struct PlacedRecord {
+  Record record;
+  size_t segment = 0;        // position in Recovered::segments
+  uint64_t data_offset = 0;  // of record.data in that segment
+};
 
 class Scanner {
  public:
@@ -75,24 +84,21 @@ class Scanner {
 
   absl::Status segment(size_t position) {
     const SegmentName& name = out_.segments[position];
-    std::string bytes;
-    std::string path = dir_ + "/" + name.text();
     // A failed sync ends the process, so only the segment that was being written can have seen one.
-    bool last = position + 1 == out_.segments.size();
-    KEELSON_RETURN_IF_ERROR(read_file(files_, path, last, bytes));
+    const bool last = position + 1 == out_.segments.size();
+    KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<SegmentReader> reader,
+                             open_reader(files_, dir_ + "/" + name.text(), last));
     uint64_t offset = 0;
     while (true) {
+      KEELSON_RETURN_IF_ERROR(good_records(*reader, position, offset));
+      KEELSON_ASSIGN_OR_RETURN(out_.remains_end, reader->nonzero_end(offset));
+      const uint64_t left = reader->size() - offset;
+      const bool has_clean_end = out_.remains_end == offset && left >= kFrameHead;
+      if (has_clean_end) break;
+      KEELSON_ASSIGN_OR_RETURN(const std::string_view rest, reader->rest(offset));
       Record record;
       size_t size = 0;
-      std::string_view rest = std::string_view(bytes).substr(offset);
-      FrameResult result = read_frame(rest, record, size);
-      if (result == FrameResult::kRecord && check_sum(record)) {
-        const absl::Status status = take(record, position, bytes);
-        if (!status.ok()) return at(name, offset, status);
-        if (out_.last >= from_) out_.earlier_crcs.push_back(out_.crc);
-        offset += size;
-        continue;
-      }
+      const FrameResult result = read_frame(rest, record, size);
       // Also what a copy of a segment under another number looks like, so it is never skipped.
       if (result == FrameResult::kRecord && record.type == RecordType::kCrc)
         return at(name, offset, absl::DataLossError("checksum mismatch"));
@@ -105,12 +111,28 @@ class Scanner {
       }
       if (from_ == Index()) return damage;
       offset += skip(damage, rest);
-      if (offset == bytes.size()) break;
+      if (offset == reader->size()) break;
     }
-    if (!last) return absl::OkStatus();
     out_.end = offset;
-    out_.last_segment_bytes = bytes.size();
+    out_.last_segment_bytes = reader->size();
     return absl::OkStatus();
+  }
+
+  // Takes the records from `offset` on, and moves that to the first frame that is no good record.
+  absl::Status good_records(SegmentReader& reader, size_t position, uint64_t& offset) {
+    while (true) {
+      KEELSON_ASSIGN_OR_RETURN(const std::string_view frame, reader.frame_at(offset));
+      PlacedRecord placed{.record = {}, .segment = position, .data_offset = offset};
+      size_t size = 0;
+      if (read_frame(frame, placed.record, size) != FrameResult::kRecord) return absl::OkStatus();
+      if (!check_sum(placed.record)) return absl::OkStatus();
+      if (!placed.record.data.empty())
+        placed.data_offset += static_cast<uint64_t>(placed.record.data.data() - frame.data());
+      if (const absl::Status status = take(placed); !status.ok())
+        return at(out_.segments[position], offset, status);
+      if (out_.last >= from_) out_.earlier_crcs.push_back(out_.crc);
+      offset += size;
+    }
   }
 
   // Of a frame that is no good record. OK if the segment ends there.
@@ -149,7 +171,8 @@ class Scanner {
     return true;
   }
 
-  absl::Status take(const Record& record, size_t position, const std::string& bytes) {
+  absl::Status take(const PlacedRecord& placed) {
+    const Record& record = placed.record;
     // It counts if a state is right behind it; without one, a crash has cut them apart.
     std::optional<SnapshotRecord> foreign = std::exchange(foreign_, std::nullopt);
     switch (record.type) {
@@ -186,7 +209,7 @@ class Scanner {
       }
       case RecordType::kEntry:
       case RecordType::kSealedEntry:
-        return take_entry(record, position, bytes);
+        return take_entry(placed);
     }
     return absl::DataLossError("unknown record type");
   }
@@ -200,7 +223,8 @@ class Scanner {
     return entries[snapshot.index.value() - entries.front().index.value()].term != snapshot.term;
   }
 
-  absl::Status take_entry(const Record& record, size_t position, const std::string& bytes) {
+  absl::Status take_entry(const PlacedRecord& placed) {
+    const Record& record = placed.record;
     core::Entry entry;
     if (!core::decode(record.data, entry)) return absl::DataLossError("malformed entry");
     if (entry.index == Index()) return absl::DataLossError("entry without an index");
@@ -216,11 +240,12 @@ class Scanner {
                      entry.term,
                      entry.type,
                      record.type == RecordType::kSealedEntry,
-                     static_cast<uint32_t>(position),
+                     static_cast<uint32_t>(placed.segment),
                      static_cast<uint32_t>(entry.data.size()),
                      0};
     if (!entry.data.empty()) {
-      place.data_offset = static_cast<uint64_t>(entry.data.data() - bytes.data());
+      place.data_offset =
+          placed.data_offset + static_cast<uint64_t>(entry.data.data() - record.data.data());
     }
     entries.push_back(place);
     return absl::OkStatus();
@@ -234,6 +259,22 @@ class Scanner {
   bool seen_state_ = false;                // since the last skipped record
   std::optional<SnapshotRecord> foreign_;  // the last record, if it replaces the log
 };
+
+// What one read needs for the data of the span's first entry, and of those that follow within
+// `limit` bytes of its segment.
+uint64_t bytes_to_read(const Recovered& recovered, EntrySpan span, uint64_t limit) {
+  const EntryPlace& first = recovered.entries[span.begin];
+  uint64_t bytes = first.data_size;
+  for (size_t i = span.begin + 1; i < span.end; ++i) {
+    const EntryPlace& next = recovered.entries[i];
+    if (next.segment != first.segment) break;
+    if (next.data_size == 0) continue;
+    const uint64_t with_next = next.data_offset + next.data_size - first.data_offset;
+    if (with_next > limit) break;
+    bytes = with_next;
+  }
+  return bytes;
+}
 }  // namespace
 
 absl::Status recover(base::FileSystem& files, const std::string& dir, Index from, Recovered& out) {
@@ -245,9 +286,7 @@ absl::Status recover(base::FileSystem& files, const std::string& dir, Index from
 absl::Status repair(base::FileSystem& files, const std::string& dir, const Recovered& recovered) {
   if (!recovered.torn) return absl::OkStatus();
   const std::string path = dir + "/" + recovered.segments.back().text();
-  std::string bytes;
-  absl::Status error = read_file(files, path, false, bytes);
-  if (error.ok()) error = write_copy(files, path + ".broken", bytes);
+  const absl::Status error = copy_segment(files, path, path + ".broken");
   if (!error.ok() && base::errno_of(error) != ENOSPC) return error;
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
                            files.open(path, OpenMode::kReadWrite, 0));
@@ -259,7 +298,7 @@ absl::Status repair(base::FileSystem& files, const std::string& dir, const Recov
 absl::Status read_entries(base::FileSystem& files, const std::string& dir,
                           const Recovered& recovered, EntrySpan span, const EntryVisitor& visit) {
   KEELSON_CHECK(span.end <= recovered.entries.size(), "the span exceeds the recovered entries");
-  constexpr size_t kWindow = size_t{4} << 20;
+  constexpr uint64_t kWindow = uint64_t{4} << 20;
   std::unique_ptr<base::File> file;
   uint32_t open_segment = UINT32_MAX;
   std::string window;
@@ -275,7 +314,7 @@ absl::Status read_entries(base::FileSystem& files, const std::string& dir,
     bool inside = place.data_offset >= window_at &&
                   place.data_offset + place.data_size <= window_at + window.size();
     if (!inside && place.data_size > 0) {
-      size_t wanted = std::max<size_t>(kWindow, place.data_size);
+      const uint64_t wanted = bytes_to_read(recovered, {i, span.end}, kWindow);
       KEELSON_RETURN_IF_ERROR(file->read_at(place.data_offset, wanted, window));
       window_at = place.data_offset;
       if (window.size() < place.data_size)

@@ -44,6 +44,7 @@ struct Recovered {
   uint32_t crc = 0;                       // the running checksum at the end
   std::vector<uint32_t> earlier_crcs;     // the same at each record from entry `from` on
   uint64_t end = 0;                       // offset of the end in the last segment
+  uint64_t remains_end = 0;               // if above `end`, only zeros follow from there
   bool torn = false;                      // what lies behind the end has to go
   // The last segment's file ends with or within a record. A segment in use has zeros after its
   // records, except for a moment when it is full. So this is also what a partial copy looks like.

@@ -13,9 +13,6 @@ namespace keelson::wal {
 namespace {
 using base::OpenMode;
 
-constexpr size_t kReadChunk = size_t{1} << 20;
-constexpr uint64_t kSyncEvery = uint64_t{1} << 20;
-constexpr uint64_t kSpareSyncEvery = uint64_t{256} << 10;  // while the log is being written
 // The kernel keeps what is written in one call in pages as large as that, and ext4 looks at all
 // blocks of such a page in every small write and sync of it: with 1 MiB here, a commit of one put
 // costs a sixth more.
@@ -38,21 +35,6 @@ absl::Status fill_zero(base::File& file, uint64_t begin, uint64_t end) {
   return absl::OkStatus();
 }
 
-// Zeroes what is not zero in [begin, end of file): remains of a torn write must never be read as
-// records.
-absl::Status clear_tail(base::File& file, uint64_t begin) {
-  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file.size());
-  bool dirty = false;
-  std::string chunk;
-  for (uint64_t at = begin; at < size; at += kReadChunk) {
-    KEELSON_RETURN_IF_ERROR(file.read_at(at, kReadChunk, chunk));
-    if (chunk.find_first_not_of('\0') == std::string::npos) continue;
-    dirty = true;
-    KEELSON_RETURN_IF_ERROR(fill_zero(file, at, at + chunk.size()));
-  }
-  return dirty ? file.sync_all() : absl::OkStatus();
-}
-
 // Gives the last segment, whose records reach `end`, its full size. On a tight disk it gives back
 // most of its unused space instead, or a small volume would be full from the start.
 absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64_t end,
@@ -64,8 +46,9 @@ absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64
     size = small;
     return tail.truncate(size);
   }
-  const uint64_t old_size = std::exchange(size, std::max(size, options.segment_bytes));
-  return fill_zero(tail, old_size, size);
+  if (size >= options.segment_bytes) return absl::OkStatus();
+  size = options.segment_bytes;
+  return tail.allocate(size);
 }
 
 // A last segment that ends at its last record looks like a partial copy (Recovered::cut_off). A
@@ -78,33 +61,15 @@ absl::Status mark_end(base::File& tail, uint64_t end) {
   return base::errno_of(error) == ENOSPC ? absl::OkStatus() : error;
 }
 
-// A new file with the room of a segment, under etcd's lock.
-absl::Status open_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
+// A new segment without its name, under etcd's lock. One that fails gives back what it got of the
+// disk: the old segment, which goes on, may need it.
+absl::Status make_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
                           std::unique_ptr<base::File>& out) {
   KEELSON_ASSIGN_OR_RETURN(out, files.open(path, OpenMode::kCreate, 0600));
-  KEELSON_RETURN_IF_ERROR(out->lock(base::LockKind::kOfd));
-  return out->allocate(bytes);
-}
-
-// Zeros written once make later syncs cheaper than the mere reservation that etcd makes (no extent
-// changes its state). They are synced in pieces, since one large flush would stand in front of the
-// log's own syncs.
-absl::Status fill_zero_synced(base::File& file, uint64_t begin, uint64_t end, uint64_t piece) {
-  for (uint64_t at = begin; at < end; at += piece) {
-    KEELSON_RETURN_IF_ERROR(fill_zero(file, at, std::min(end, at + piece)));
-    KEELSON_RETURN_IF_ERROR(file.sync_data());
-  }
-  return absl::OkStatus();
-}
-
-// A new segment without its name. One that fails gives back what it got of the disk: the old
-// segment, which goes on, may need it.
-absl::Status make_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
-                          bool zero, std::unique_ptr<base::File>& out) {
-  absl::Status error = open_segment(files, path, bytes, out);
-  if (error.ok() && zero) error = fill_zero_synced(*out, 0, bytes, kSyncEvery);
+  absl::Status error = out->lock(base::LockKind::kOfd);
+  if (error.ok()) error = out->allocate(bytes);
   if (error.ok()) error = out->sync_all();
-  if (!error.ok() && out != nullptr) (void)files.remove(path);
+  if (!error.ok()) (void)files.remove(path);
   return error;
 }
 
@@ -161,7 +126,7 @@ absl::Status Wal::create(base::FileSystem& files, const WalOptions& options,
   KEELSON_RETURN_IF_ERROR(files.make_dir(folder, 0700));
   KEELSON_RETURN_IF_ERROR(remove_beginnings(files, folder));
   std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(make_segment(files, building, options.segment_bytes, true, file));
+  KEELSON_RETURN_IF_ERROR(make_segment(files, building, options.segment_bytes, file));
   uint32_t crc = 0;
   std::string head, snapshot;
   append_crc_frame(head, 0);
@@ -205,7 +170,9 @@ absl::Status Wal::open(base::FileSystem& files, const WalOptions& options,
   wal->held_ = std::move(held);
   wal->oldest_ = wal->held_.front().name.first.value();
   base::File& tail = *wal->held_.back().file;
-  KEELSON_RETURN_IF_ERROR(clear_tail(tail, recovered.end));
+  // The remains of a torn write must never be read as records. repair() may have cut them off.
+  if (!recovered.torn)
+    KEELSON_RETURN_IF_ERROR(fill_zero(tail, recovered.end, recovered.remains_end));
   KEELSON_ASSIGN_OR_RETURN(uint64_t size, tail.size());
   KEELSON_RETURN_IF_ERROR(fit_tail(files, options, recovered.end, tail, size));
   KEELSON_RETURN_IF_ERROR(mark_end(tail, recovered.end));
@@ -292,8 +259,17 @@ absl::Status Wal::write_buffer() {
   return room() < kFrameHead ? mark_end(*held_.back().file, offset_) : absl::OkStatus();
 }
 
+// The zeros only save time, so a file system that has no room for them does without.
+absl::Status Wal::zero_ahead() {
+  const uint64_t bytes = std::min(zero_ahead_.on_sync(bytes_written_), room());
+  if (bytes == 0) return absl::OkStatus();
+  const absl::Status error = fill_zero(*held_.back().file, offset_, offset_ + bytes);
+  return base::errno_of(error) == ENOSPC ? absl::OkStatus() : error;
+}
+
 absl::Status Wal::sync() {
   if (!options_.unsafe_no_fsync) {
+    KEELSON_RETURN_IF_ERROR(zero_ahead());
     KEELSON_RETURN_IF_ERROR(held_.back().file->sync_data());
   }
   synced_crc_ = crc_;
@@ -342,7 +318,7 @@ absl::Status Wal::cut() {
   return files_.sync_dir(options_.dir);
 }
 
-// The prepared spare, or a reserved one at once: the log does not wait for zeros.
+// The prepared spare, or else a new one.
 absl::Status Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spare_path) {
   {
     std::lock_guard lock(side_mutex_);
@@ -353,46 +329,29 @@ absl::Status Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spa
     }
   }
   spare_path = path("cut.tmp");  // not the name that prepare_spare() may be working on
-  return make_segment(files_, spare_path, segment_bytes(), false, file);
+  return make_segment(files_, spare_path, segment_bytes(), file);
 }
 
-absl::Status Wal::prepare_spare(uint64_t at_most, bool zero_fill) {
+absl::Status Wal::prepare_spare() {
   {
     std::lock_guard lock(side_mutex_);
     if (spare_ != nullptr) return absl::OkStatus();
   }
+  // The previous spare may not have been renamed yet.
   const std::string making = path(std::to_string(spare_count_ % 2) + ".tmp");
   const uint64_t size = segment_bytes();
-  absl::Status error;
-  if (making_ == nullptr || size < making_bytes_) {
-    making_.reset();
-    zeroed_ = 0;
-    error = open_segment(files_, making, size, making_);
-  } else if (size > making_bytes_) {
-    error = making_->allocate(size);
-  }
-  making_bytes_ = size;
-  const uint64_t end = zeroed_ + std::min(at_most, size - zeroed_);
-  if (error.ok() && zero_fill) error = fill_zero_synced(*making_, zeroed_, end, kSpareSyncEvery);
-  if (error.ok() && end == size) error = making_->sync_all();
-  if (!error.ok()) {
-    if (std::exchange(making_, nullptr) != nullptr) (void)files_.remove(making);
-    return error;
-  }
-  zeroed_ = end;
-  if (end < size) return absl::OkStatus();
+  std::unique_ptr<base::File> file;
+  KEELSON_RETURN_IF_ERROR(make_segment(files_, making, size, file));
   std::lock_guard lock(side_mutex_);
-  spare_ = std::move(making_);
+  spare_ = std::move(file);
   spare_path_ = making;
   spare_bytes_ = size;
   ++spare_count_;
   return absl::OkStatus();
 }
 
-// A file that cannot be removed is reused by the next spare.
+// A file that cannot be removed is reused by a later spare.
 void Wal::drop_spare() {
-  if (std::exchange(making_, nullptr) != nullptr)
-    (void)files_.remove(path(std::to_string(spare_count_ % 2) + ".tmp"));
   std::unique_lock lock(side_mutex_);
   const std::unique_ptr<base::File> spare = std::move(spare_);
   const std::string spare_path = spare_path_;

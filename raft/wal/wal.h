@@ -20,6 +20,7 @@
 #include "api/base/metrics.h"
 #include "raft/core/types.h"
 #include "raft/wal/recovery.h"
+#include "raft/wal/zero_ahead.h"
 
 namespace keelson::wal {
 
@@ -93,12 +94,10 @@ class Wal {
   bool release(Index index, bool all = false);
   // The size of the segments that release() would give up.
   uint64_t releasable_bytes(Index index, bool all) const;
-  // Prepares the next segment ahead of its need, filled with zeros, so that a cut costs little and
-  // a sync in it changes no metadata. Nothing to do when there is one. With `at_most` bytes of
-  // zeros in a call it takes several, and the disk is never busy with them for long. Any thread,
-  // one at a time. Without `zero_fill`, those bytes are only reserved.
-  absl::Status prepare_spare(uint64_t at_most = UINT64_MAX, bool zero_fill = true);
-  // Frees the space of the spare, finished or not. The thread of prepare_spare().
+  // Reserves the next segment ahead of its need, so that a cut costs little. Nothing to do when
+  // there is one. Any thread, one at a time.
+  absl::Status prepare_spare();
+  // Frees the space of the spare. The thread of prepare_spare().
   void drop_spare();
   // Frees the unused space of the current segment, but for that of a segment on a tight disk.
   void trim_tail();
@@ -127,6 +126,7 @@ class Wal {
   absl::Status cut();
   absl::Status take_spare(std::unique_ptr<base::File>& file, std::string& spare_path);
   absl::Status write_buffer();
+  absl::Status zero_ahead();
 
   base::FileSystem& files_;
   const WalOptions options_;
@@ -141,10 +141,9 @@ class Wal {
   uint64_t kept_room_ = 0;
   uint64_t bytes_written_ = 0;
   std::string buffer_;
+  ZeroAhead zero_ahead_;
 
-  std::unique_ptr<base::File> making_;      // of prepare_spare(): the next spare
-  uint64_t making_bytes_ = 0, zeroed_ = 0;  // its size, and how much of that is filled
-  int spare_count_ = 0;
+  int spare_count_ = 0;  // of prepare_spare()
   std::atomic<uint64_t> oldest_{0};
   std::atomic<uint32_t> synced_crc_{0};
   std::atomic<bool> tight_{false};

@@ -131,6 +131,15 @@ class PosixFile : public base::File {
     if (::fstat(fd_, &info) != 0) return failed("fstat", path_);
     return static_cast<uint64_t>(info.st_size);
   }
+  std::optional<uint64_t> data_end() override {
+    for (off_t end = 0;;) {
+      const off_t data = ::lseek(fd_, end, SEEK_DATA);
+      if (data < 0) return errno == ENXIO ? std::optional<uint64_t>(end) : std::nullopt;
+      const off_t hole = ::lseek(fd_, data, SEEK_HOLE);
+      if (hole <= end) return std::nullopt;
+      end = hole;
+    }
+  }
   absl::StatusOr<uint64_t> names() override {
     struct stat info {};
     if (::fstat(fd_, &info) != 0) return failed("fstat", path_);

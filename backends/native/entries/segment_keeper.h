@@ -14,12 +14,13 @@ namespace keelson::native {
 // One thread, unless noted. Sizes are in bytes.
 class SegmentKeeper {
  public:
-  // Both outlive it. The spare grows after every `interval` of the WAL, whose size is `wal_bytes`.
+  // Both outlive it. It looks for work after every `interval` of the WAL, whose size is
+  // `wal_bytes`.
   SegmentKeeper(wal::Wal& files, base::Logger& logger, uint64_t interval, uint64_t wal_bytes)
       : files_(files), logger_(logger), interval_(interval), tended_bytes_(wal_bytes) {}
 
   // Thread-safe. The first returns whether step() is due.
-  bool on_batch(uint64_t bytes, uint64_t wal_bytes);
+  bool on_batch(uint64_t bytes, uint64_t wal_bytes) const;
   void on_released() { released_ = true; }
 
   // Returns whether more segments wait for their removal.
@@ -31,9 +32,8 @@ class SegmentKeeper {
   wal::Wal& files_;
   base::Logger& logger_;
   const uint64_t interval_;
-  uint64_t tended_bytes_;             // of the WAL, when the spare last grew
-  uint64_t spare_retry_at_ = 0;       // likewise, when the next attempt is due
-  std::atomic<uint64_t> batches_{0};  // since the spare last grew
+  uint64_t tended_bytes_;        // of the WAL, at the last look
+  uint64_t spare_retry_at_ = 0;  // likewise, when the next attempt is due
   std::atomic<bool> released_{false};
 };
 

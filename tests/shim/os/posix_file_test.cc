@@ -45,6 +45,17 @@ TEST_F(PosixFileTest, WritesReadsTruncatesAllocates) {
   ASSERT_TRUE(files_->sync_dir(dir_).ok());
 }
 
+TEST_F(PosixFileTest, TheDataEndAfterTheLastWriteEvenBehindAHole) {
+  const std::unique_ptr<base::File> file =
+      files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
+  ASSERT_TRUE(file->allocate(64 << 20).ok());
+  ASSERT_TRUE(file->write_at(0, "first").ok());
+  ASSERT_TRUE(file->sync_data().ok());
+  ASSERT_TRUE(file->write_at(8 << 20, "unsynced").ok());
+  EXPECT_GE(file->data_end(), (8u << 20) + 8);
+  EXPECT_LT(file->data_end(), 16u << 20);
+}
+
 TEST_F(PosixFileTest, NoticesOtherHandlesAndMappings) {
   const std::unique_ptr<base::File> file =
       files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
