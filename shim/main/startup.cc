@@ -17,7 +17,7 @@ namespace {
 // The rest is for buffers, connections and the doubled structures of a checkpoint.
 constexpr uint64_t kDataPercent = 70, kStartPercent = 90;
 // Beyond the cache, the kernel keeps values in its page cache, which it can give to others.
-constexpr uint64_t kDefaultCacheDivisor = 4, kMaxDefaultCacheBytes = uint64_t{320} << 20;
+constexpr uint64_t kDefaultCacheDivisor = 4, kMaxDefaultCacheBytes = uint64_t{256} << 20;
 
 absl::StatusOr<MemoryLimits> memory_limits(const config::Values& flags,
                                            const os::MemoryBound& memory) {

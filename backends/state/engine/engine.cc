@@ -275,9 +275,7 @@ Error Engine::preload(const model::Command& command) const {
   const Epochs::Pin pin = state_->machine->pin();
   const auto records = named_evicted_values(state_->machine->view().state, command);
   ValueLoader values(state_->machine->cache(), Evicted::kLoad, ValueLoader::IfBusy::kOverdraw);
-  if (values.admit(records)) {
-    for (const model::Record* record : records) values.share(*record);
-  }
+  values.preload(records);
   // The other branch of a transaction may need less.
   return values.error() == Error::kValueUnreadable ? values.error() : Error::kNone;
 }

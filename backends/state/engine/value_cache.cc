@@ -11,6 +11,8 @@ namespace {
 
 // Offers beyond this are dropped until the writer has taken the others.
 constexpr int64_t kMaxOfferedBytes = int64_t{4} << 20;
+// While the hot queue has less than this share of the cache, one read of a value is enough.
+constexpr int64_t kUnearnedDivisor = 32, kMaxUnearnedBytes = int64_t{8} << 20;
 
 }  // namespace
 
@@ -18,12 +20,18 @@ ValueCache::ValueCache(CacheOptions options)
     : options_(std::move(options)),
       min_value_bytes_(options_.values ? options_.values->min_value_bytes() : SIZE_MAX) {}
 
-void ValueCache::offer(const model::RecordRef& loaded, bool hot) {
+void ValueCache::offer(const model::RecordRef& loaded, Reader reader) {
   const auto size = static_cast<int64_t>(loaded->memory_size());
   const int64_t offered = offered_bytes_.load(std::memory_order_relaxed);
   const bool fits = options_.value_bytes == 0 || size <= options_.value_bytes;
   const bool has_room = offered + size < room_.load(std::memory_order_relaxed);
-  if (!fits || offered >= kMaxOfferedBytes || !(hot || has_room)) return;
+  if (!fits || offered >= kMaxOfferedBytes) return;
+  // Before the miss is noted, so that the scan of a large store does not hide the lookups.
+  if (reader == Reader::kScan && !has_room) return;
+  const bool is_read_again = reader == Reader::kPreload || misses_->add(model::RowId::of(*loaded));
+  const bool is_taken_at_once =
+      reader == Reader::kLookup && offered < unearned_room_.load(std::memory_order_relaxed);
+  if (!is_read_again && !is_taken_at_once) return;
   const base::Lock lock(mutex_);
   offers_.push_back(loaded);
   offered_bytes_ += size;
@@ -44,6 +52,7 @@ int64_t ValueCache::evictable_bytes(const model::Record& record) const {
 
 void ValueCache::add(const model::Record& record) {
   if (record.evicted()) {
+    if (misses_ == nullptr) misses_ = std::make_unique<RecentMisses>();
     if (evicted_rows_++ == 0) has_evicted_.store(true);
     return;
   }
@@ -71,7 +80,10 @@ int64_t ValueCache::excess(int64_t state_bytes) const {
 
 void ValueCache::publish(int64_t state_bytes) {
   published_bytes_.store(bytes_, std::memory_order_relaxed);
-  room_.store(-excess(state_bytes), std::memory_order_relaxed);
+  const int64_t room = -excess(state_bytes);
+  room_.store(room, std::memory_order_relaxed);
+  const int64_t unearned = std::min((bytes_ + room) / kUnearnedDivisor, kMaxUnearnedBytes);
+  unearned_room_.store(unearned - hot_bytes_, std::memory_order_relaxed);
 }
 
 void ValueCache::push_hot(const model::Record& record) {

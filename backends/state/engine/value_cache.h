@@ -1,20 +1,25 @@
 // Decides which values stay in memory. The Evictor replaces the records (eviction.h).
 //
 // Superseded versions go first. Then a sweep follows the revision log and evicts values from the
-// oldest write on. A value that was
-// read since it was written, or was read back from disk, joins the hot queue instead. It leaves
-// from the front of that queue, unless it was read again. The hot queue may take half of the cache
-// from the recent writes, so neither a scan nor a burst of writes displaces everything.
+// oldest write on. A value that was read since it was written joins the hot queue instead. It
+// leaves from the front of that queue, unless it was read again. The hot queue may take half of the
+// cache from the recent writes, so a burst of writes does not displace everything.
+//
+// An evicted value has to earn its place in the hot queue by a second read (recent_misses.h): after
+// the first, the system's cache has it anyway. Only a queue that is nearly empty takes it at once.
+// A scan displaces nothing.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <vector>
 
 #include "api/base/mutex.h"
 #include "api/model/key_row.h"
 #include "backends/state/engine/engine_options.h"
+#include "backends/state/engine/recent_misses.h"
 
 namespace keelson::engine {
 
@@ -30,8 +35,13 @@ class ValueCache {
   int64_t published_bytes() const { return published_bytes_.load(std::memory_order_relaxed); }
   // Whether any record may be evicted; set before a reader can meet one.
   bool has_evicted() const { return has_evicted_.load(std::memory_order_relaxed); }
-  // Proposes a loaded record for the cache. One that is not `hot` is taken only if there is room.
-  void offer(const model::RecordRef& loaded, bool hot);
+  // Proposes a loaded record for the cache.
+  enum class Reader : uint8_t {
+    kScan,     // of many records, which says little about what is read next
+    kLookup,   // of a few
+    kPreload,  // for a write, which is about to read the value again
+  };
+  void offer(const model::RecordRef& loaded, Reader reader);
 
   // --- [writer] ---
 
@@ -76,6 +86,8 @@ class ValueCache {
 
   std::atomic<int64_t> published_bytes_{0}, room_{0}, offered_bytes_{0};
   std::atomic<bool> has_evicted_{false};
+  std::atomic<int64_t> unearned_room_{0};  // of the hot queue, for values that were read once
+  std::unique_ptr<RecentMisses> misses_;   // made before `has_evicted_` is first set
   base::Mutex mutex_;
   std::vector<model::RecordRef> offers_ ABSL_GUARDED_BY(mutex_);
 };

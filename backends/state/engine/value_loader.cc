@@ -49,13 +49,14 @@ base::Reservation ValueLoader::take_memory() {
 
 bool ValueLoader::admit(std::span<const model::Record* const> records) {
   if (mode_ == Evicted::kOmit) return false;
-  hot_ = records.size() <= kMaxHotRecords;
+  const bool is_lookup = records.size() <= kMaxHotRecords;
+  reader_ = is_lookup ? ValueCache::Reader::kLookup : ValueCache::Reader::kScan;
   int64_t bytes = 0;
   bool evicted = false;
   for (const model::Record* record : records) {
     bytes += static_cast<int64_t>(record->frame_size());
     evicted = evicted || record->evicted();
-    if (hot_ && !record->evicted()) record->mark_used();
+    if (is_lookup && !record->evicted()) record->mark_used();
   }
   if (evicted && mode_ == Evicted::kFail) error_ = model::Error::kValueEvicted;
   if (!reserve(bytes)) return false;
@@ -64,6 +65,12 @@ bool ValueLoader::admit(std::span<const model::Record* const> records) {
     if (record->evicted()) cache_.options().values->prefetch(*record);
   }
   return true;
+}
+
+void ValueLoader::preload(std::span<const model::Record* const> records) {
+  if (!admit(records)) return;
+  if (reader_ == ValueCache::Reader::kLookup) reader_ = ValueCache::Reader::kPreload;
+  for (const model::Record* record : records) share(*record);
 }
 
 model::RecordRef ValueLoader::load(const model::Record& evicted) {
@@ -82,7 +89,7 @@ model::RecordRef ValueLoader::load(const model::Record& evicted) {
     error_ = model::Error::kValueUnreadable;
     return {};
   }
-  cache_.offer(*loaded, hot_);
+  cache_.offer(*loaded, reader_);
   return *std::move(loaded);
 }
 

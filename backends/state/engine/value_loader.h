@@ -55,6 +55,8 @@ class ValueLoader {
   base::Reservation take_memory();
   // Announces and reserves the records whose values the response has. False as for reserve().
   bool admit(std::span<const model::Record* const> records);
+  // Loads the values for a write that will need them. Its errors show in error().
+  void preload(std::span<const model::Record* const> records);
   // Appends the record as a field with this tag, unless that fails.
   void append(const model::Record& record, char tag, std::string& out);
   // The record with its value; null if that fails.
@@ -80,8 +82,8 @@ class ValueLoader {
   int64_t copies_ = 1;
   model::Error error_ = model::Error::kNone;
   bool undecided_ = false;
-  bool hot_ = false;                  // the last admit() was for few records, unlike a scan
-  int64_t bytes_ = 0, reserved_ = 0;  // of the response
+  ValueCache::Reader reader_ = ValueCache::Reader::kScan;  // by the last admit()
+  int64_t bytes_ = 0, reserved_ = 0;                       // of the response
   std::vector<base::Reservation> memory_;
   std::vector<std::pair<const model::Record*, model::RecordRef>> kept_;
 };

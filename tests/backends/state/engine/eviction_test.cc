@@ -98,6 +98,35 @@ TEST_F(EvictionTest, AValueThatIsReadOutlastsWritesAndScans) {
   }
 }
 
+TEST_F(EvictionTest, AValueEarnsItsPlaceByASecondRead) {
+  fill("k", 100);
+  const auto get = [&](int i) {
+    ASSERT_EQ(driver.engine.range(range_of("k" + std::to_string(i))).error, Error::kNone);
+    store_and_evict();
+  };
+  for (int i = 0; i < 50; ++i) get(i);
+  for (int i = 1; i < 50; ++i) EXPECT_FALSE(in_memory("k" + std::to_string(i))) << i;
+  get(7);
+  EXPECT_TRUE(in_memory("k7"));
+}
+
+TEST_F(EvictionTest, RepeatedListsAndSnapshotsDisplaceNothing) {
+  Driver large{{.cache = {.values = values, .value_bytes = kCacheBytes}}};
+  const auto settle = [&] {
+    values->store(*large.engine.unpinned_checkpoint());
+    while (large.engine.cache_slice()) {
+    }
+  };
+  for (int i = 100; i < 300; ++i) large.put("k" + std::to_string(i), value_of("v"));
+  settle();
+  for (int round = 0; round < 3; ++round) {
+    ASSERT_EQ(large.engine.range(range_of("k", "l")).error, Error::kNone);
+    large.engine.checkpoint()->rows(backends::Bucket::kKey, [](auto, auto) { return true; });
+    settle();
+  }
+  EXPECT_EQ(large.engine.range(range_of("k285", "l"), Evicted::kFail).error, Error::kNone);
+}
+
 TEST_F(EvictionTest, ALongHistoryOfOneKeyIsEvicted) {
   for (int i = 0; i < 2000; ++i) driver.put("k", value_of("v"));
   store_and_evict();
