@@ -166,8 +166,8 @@ struct MembershipChange {
   std::string token = {};  // the client's, to forward a promotion to the leader; not in the log
 };
 
-// One command of the log. `body` holds views into `storage` (or into memory that outlives the
-// Command). monostate: an entry that changes nothing (a new leader's empty entry).
+// One command of the log. `body` holds views into `storage` or `entry` (or into memory that
+// outlives the Command). monostate: an entry that changes nothing (a new leader's empty entry).
 struct Command {
   using Body =
       std::variant<std::monostate, PutRequest, DeleteRangeRequest, TxnRequest, CompactionRequest,
@@ -182,6 +182,8 @@ struct Command {
   // The client's call, which the log does not store. Null: the command is wanted until it times
   // out.
   std::shared_ptr<const base::Requester> requester = nullptr;
+  // Keeps the bytes of the log entry alive, if the command was decoded in place.
+  std::shared_ptr<const void> entry = nullptr;
 
   bool is_abandoned() const { return requester != nullptr && requester->has_given_up(); }
 };

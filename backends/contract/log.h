@@ -73,6 +73,8 @@ struct LogEntry {
   std::string_view data;
   const model::MembershipChange* membership = nullptr;
   ProposalId proposal = 0;  // 0: proposed by another process, or before a restart
+  // Optional. It keeps `data` alive after the call, which saves the store a copy.
+  std::shared_ptr<const void> owner = nullptr;
 };
 
 enum class AppendFailure {

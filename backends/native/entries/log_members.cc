@@ -57,6 +57,7 @@ backends::LogEntry log_entry(const core::Entry& entry, const model::MembershipCh
   out.index = entry.index;
   out.term = entry.term;
   out.data = entry.data;
+  out.owner = entry.owner;
   out.membership = change;
   if (change != nullptr) {
     out.kind = backends::EntryKind::kMembership;

@@ -292,9 +292,15 @@ bool of_old_members(std::string_view bytes) {
           (path.starts_with("/0/members/") && path.ends_with("/attributes")));
 }
 
-bool decode_request(std::string_view bytes, model::Command& out) {
+bool decode_request(std::string_view bytes, const std::shared_ptr<const void>& owner,
+                    model::Command& out) {
   Envelope envelope;
   if (!open_envelope(bytes, envelope)) return false;
+  if (owner != nullptr && envelope.parts == 1) {
+    out.entry = owner;
+    out.caller = {.user = envelope.caller.user, .auth_revision = envelope.caller.auth_revision};
+    return take_field(envelope.field, envelope.part, out);
+  }
   out.storage = std::make_unique<std::string>();
   out.storage->reserve(envelope.part.size() + envelope.caller.user.size());
   if (envelope.parts == 1) {
@@ -336,9 +342,10 @@ void encode_command(const model::Command& command, uint64_t request_id, std::str
       command.body);
 }
 
-bool decode_command(std::string_view bytes, model::Command& out) {
+bool decode_command(std::string_view bytes, model::Command& out,
+                    const std::shared_ptr<const void>& owner) {
   out = {};
-  if (decode_request(bytes, out)) return true;
+  if (decode_request(bytes, owner, out)) return true;
   out = {};
   return of_old_members(bytes);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -15,9 +16,11 @@ namespace keelson::engine {
 void encode_command(const model::Command& command, uint64_t request_id, std::string& out);
 
 // False when the bytes are no command that this version knows (a poison entry for etcd too).
-// The result owns a copy of what it needs. Without a body it changes nothing: etcd's members ask
-// questions through their log, and those before 3.5 name themselves there in another form.
-bool decode_command(std::string_view bytes, model::Command& out);
+// The result shares the `owner` of the bytes or, without one, has a copy of what it needs. Without
+// a body it changes nothing: etcd's members ask questions through their log, and those before 3.5
+// name themselves there in another form.
+bool decode_command(std::string_view bytes, model::Command& out,
+                    const std::shared_ptr<const void>& owner = nullptr);
 // What such bytes are, for the operator.
 inline constexpr char kUnknownCommand[] = "a command that this version of keelson does not support";
 

@@ -30,7 +30,7 @@ Work StoreListener::make_work(const backends::LogEntry& entry, PendingTable::Tak
       work.pending.command.body = *entry.membership;
       break;
     case backends::EntryKind::kCommand:
-      if (engine::decode_command(entry.data, work.pending.command) &&
+      if (engine::decode_command(entry.data, work.pending.command, entry.owner) &&
           (deps_.member.leaderless() || !engine::is_extension(work.pending.command))) {
         break;
       }

@@ -132,6 +132,21 @@ TEST(CommandCodec, FollowsEtcdsOrderWhenSeveralAreSet) {
   EXPECT_TRUE(std::holds_alternative<model::ClusterVersionSetRequest>(out.body));
 }
 
+TEST(CommandCodec, SharesBytesThatHaveAnOwner) {
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_header()->set_id(1);
+  request.mutable_header()->set_username("user");
+  request.mutable_put()->set_value("value");
+  auto bytes = std::make_shared<const std::string>(request.SerializeAsString());
+  const char* const value = bytes->data() + bytes->find("value");
+  model::Command out;
+  ASSERT_TRUE(decode_command(*bytes, out, bytes));
+  bytes.reset();
+  EXPECT_EQ(std::get<model::PutRequest>(out.body).value.data(), value);
+  EXPECT_EQ(std::get<model::PutRequest>(out.body).value, "value");
+  EXPECT_EQ(out.caller.user, "user");
+}
+
 TEST(CommandCodec, AMessageInPartsIsMerged) {
   etcdserverpb::InternalRaftRequest first, second;
   first.mutable_header()->set_id(1);
