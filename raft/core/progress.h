@@ -45,6 +45,11 @@ class Progress {
   // Whether an append is due: to send new entries up to `last`, to announce `commit`, or to check
   // that earlier appends arrived.
   bool should_send_append(Index last, Index commit) const;
+  // Whether the follower is being replicated to, and was sent the entries up to `commit` and that
+  // they are committed.
+  bool has_been_sent(Index commit) const {
+    return state_ == State::kReplicate && next_ > commit && sent_commit_ >= commit;
+  }
   // Whether the in-flight limits allow that append to carry entries.
   bool can_send_entries() const;
   // Records an append of `commit` and the entries from next() to `last` (none if next() - 1).

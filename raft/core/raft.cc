@@ -194,9 +194,13 @@ void Raft::report_saved(const SaveMark& mark) {
 
 bool Raft::waits_for_save() const {
   if (role() == Role::kCandidate || max_appliable_index() < commit_) return true;
+  if (role() != Role::kLeader) return false;
+  return quorum_match(*this, log_.last().index) > quorum_match(*this, saved_);
+}
+
+bool Raft::has_read_or_transfer() const {
   const Leader* leader = std::get_if<Leader>(&role_);
-  return leader != nullptr &&
-         quorum_match(*leader, log_.last().index) > quorum_match(*leader, saved_);
+  return leader != nullptr && (!leader->reads.empty() || leader->transferee != MemberId());
 }
 
 void Raft::report_applied(Index index) {

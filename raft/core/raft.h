@@ -140,6 +140,8 @@ class Raft {
   const HardState& saved_state() const { return saved_state_; }
   // Whether report_saved() would lead to output now. If not, it can wait for the next input.
   bool waits_for_save() const;
+  uint32_t election_elapsed() const { return election_elapsed_; }  // in ticks
+  bool has_read_or_transfer() const;  // that this leader has not finished
   // Whether propose() would append or forward.
   bool accepts_proposals() const;
   // Whether a quorum without the leader has synced its disks and responded in the current trial.
@@ -200,7 +202,6 @@ class Raft {
   void broadcast_heartbeat(Leader& leader);
   void broadcast_append(Leader& leader);
   bool maybe_send_append(MemberId to, Progress& peer);
-  Index quorum_match(const Leader& leader, Index own) const;
   void maybe_commit(Leader& leader);
   void commit_to(Index index);
   void handle_append(Message& message);
@@ -261,6 +262,10 @@ class Raft {
 // Returns the active voter, other than the leader, with the highest match index among those that do
 // not decline the leadership. Returns 0 if there is none or `raft` is not the leader.
 MemberId successor(const Raft& raft);
+
+// The highest index that a quorum has saved, if the leader has saved up to `own`. REQUIRES: `raft`
+// is the leader.
+Index quorum_match(const Raft& raft, Index own);
 
 // No leader that this member would follow after a crash can contradict the entries up to here.
 Index durable_commit(const Raft& raft);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/base/check.h"
 #include "api/base/injected_bug.h"
 #include "raft/core/raft.h"
 
@@ -97,9 +98,10 @@ bool Raft::maybe_send_append(MemberId to, Progress& peer) {
   return true;
 }
 
-Index Raft::quorum_match(const Leader& leader, Index own) const {
-  return members_.quorum_value<Index>(
-      [&](MemberId id) { return id == config_.self ? own : leader.peers.at(id).match(); });
+Index quorum_match(const Raft& raft, Index own) {
+  KEELSON_CHECK(raft.role() == Role::kLeader, "only a leader knows what the others have");
+  return raft.members().quorum_value<Index>(
+      [&](MemberId id) { return id == raft.config().self ? own : raft.progress(id)->match(); });
 }
 
 // Thesis 3.5 and 10.2.1: an entry is committed once a quorum has saved it, and the leader's disk
@@ -107,7 +109,7 @@ Index Raft::quorum_match(const Leader& leader, Index own) const {
 void Raft::maybe_commit(Leader& leader) {
   const Index own_match =
       KEELSON_INJECTED(has_bug(InjectedBug::kUnsavedCounted)) ? log_.last().index : saved_;
-  const Index quorum_index = quorum_match(leader, own_match);
+  const Index quorum_index = quorum_match(*this, own_match);
   if (quorum_index <= commit_) return;
   if (log_.term(quorum_index) != term_ && !KEELSON_INJECTED(has_bug(InjectedBug::kOldTermCounted)))
     return;

@@ -20,6 +20,12 @@ bool replace_heartbeat(std::vector<core::Message>& queue, core::Message& message
   queue.back() = std::move(message);
   return true;
 }
+
+bool is_positive_response(const core::Message& message) {
+  const bool is_response = message.type == core::MessageType::kAppendResponse ||
+                           message.type == core::MessageType::kHeartbeatResponse;
+  return is_response && !message.reject;
+}
 }  // namespace
 
 bool Inputs::empty() const {
@@ -46,10 +52,17 @@ void Inbox::propose(std::vector<Proposal> proposals) {
 }
 
 void Inbox::receive(core::Message message) {
-  put([&](Inputs& inputs) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (!closed_ && !replace_heartbeat(inputs.messages, message))
-      inputs.messages.push_back(std::move(message));
-  });
+  base::Lock lock(mutex_);
+  const bool can_wait = message.term == responses_wait_in_ && is_positive_response(message);
+  if (!closed_ && !replace_heartbeat(inputs_.messages, message))
+    inputs_.messages.push_back(std::move(message));
+  lock.unlock();
+  if (!can_wait) on_input_();
+}
+
+void Inbox::let_responses_wait(Term term) {
+  base::Lock lock(mutex_);
+  responses_wait_in_ = term;
 }
 
 void Inbox::read(ReadDone done) {
@@ -72,6 +85,7 @@ void Inbox::take(Inputs& inputs) {
   KEELSON_CHECK(inputs.empty(), "the previous inputs must be consumed first");
   base::Lock lock(mutex_);
   std::swap(inputs, inputs_);
+  responses_wait_in_.reset();
   queued_reads_.store(0, std::memory_order_relaxed);
 }
 

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,9 @@ class Inbox {
 
   // Moves everything that is queued to `inputs`. REQUIRES: `inputs` is empty.
   void take(Inputs& inputs);
+  // Until the next take(), acknowledgements and heartbeat responses of `term` wait for that,
+  // without a call of `on_input`. See core::is_quiet_leader().
+  void let_responses_wait(Term term);
 
  private:
   static constexpr size_t kMaxReads = 100'000;
@@ -55,6 +59,7 @@ class Inbox {
   base::Mutex mutex_;
   Inputs inputs_ ABSL_GUARDED_BY(mutex_);
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+  std::optional<Term> responses_wait_in_ ABSL_GUARDED_BY(mutex_);
   std::atomic<size_t> queued_reads_{0};  // written under mutex_
 };
 

@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "api/base/injected_bug.h"
+#include "raft/core/quiet.h"
 
 namespace keelson::node {
 
@@ -48,21 +49,27 @@ bool Node::is_only_member() const {
   return members.sole_voter(raft_.config().self);
 }
 
-std::optional<base::MonotonicTime> Node::next_wakeup() const {
+std::optional<base::MonotonicTime> Node::next_tick() const {
   if (stopped_) return std::nullopt;
   // The only member ticks just to find out when its disk has space again.
   if (is_only_member() && !disk_full()) return std::nullopt;
   return last_tick_ + options_.tick;
 }
 
+std::optional<base::MonotonicTime> Node::next_wakeup() const {
+  const std::optional<base::MonotonicTime> tick = next_tick();
+  return tick && postpones_tick_ ? *tick + options_.tick : tick;
+}
+
 void Node::process(Inputs& inputs) {
   now_ = deps_.clock.now();
   report_saved();
+  run_postponed_tick();
 
   // Messages go first, so that a queued heartbeat resets the election timer before it expires.
   for (core::Message& message : inputs.messages) receive(message);
   inputs.messages.clear();
-  tick();
+  run_due_tick();
   for (Task& task : inputs.tasks) std::move(task)();
   inputs.tasks.clear();
   for (ReadDone& read : inputs.reads) reads_.add(std::move(read), now_);
@@ -84,6 +91,7 @@ void Node::process(Inputs& inputs) {
   expire_requests();
   if (stopped_) return;
   if (admission_.proposals_wait() || raft_.waits_for_save()) deps_.storage.wake_when_saved();
+  postpones_tick_ = core::is_quiet_follower(raft_) && !disk_full() && !admission_.proposals_wait();
 }
 
 void Node::stop() {

@@ -108,7 +108,10 @@ class Node {
 
   // Handles `inputs`, any tick that is due, and all resulting output. Leaves `inputs` empty.
   void process(Inputs& inputs);
-  // When to call process() even without input, or nullopt if there is no need.
+  // When the next tick is due, or nullopt if this member needs none.
+  std::optional<base::MonotonicTime> next_tick() const;
+  // When to call process() even without input, or nullopt if there is no need. A follower leaves a
+  // tick that only counts time to the call for the leader's next heartbeat.
   std::optional<base::MonotonicTime> next_wakeup() const;
   // Stops for good. Pending proposals are reported as having an unknown outcome.
   void stop();
@@ -170,6 +173,8 @@ class Node {
   void hand_to_raft(OwnBatch batch);
   bool binds_to_term(core::EntryType type) const;
   void retry_lost_proposals(Term committed_term);
+  void run_postponed_tick();
+  void run_due_tick();
   void tick();
   void advance_initial_ticks();
 
@@ -203,6 +208,7 @@ class Node {
 
   base::MonotonicTime now_;  // as of the start of process()
   base::MonotonicTime last_tick_;
+  bool postpones_tick_ = false;  // see next_wakeup()
   bool advance_pending_ = options_.initial_tick_advance;
 
   Admission admission_;

@@ -171,12 +171,25 @@ void Node::retry_lost_proposals(Term committed_term) {
 
 // --- Ticks ---
 
-void Node::tick() {
+// It was due before the messages of this call arrived. So the election timer runs exactly as if the
+// thread had woken for it, and each member keeps its own phase, which makes split votes rare.
+void Node::run_postponed_tick() {
+  if (!std::exchange(postpones_tick_, false) || stopped_) return;
+  if (now_ - last_tick_ < options_.tick) return;
+  last_tick_ = last_tick_ + options_.tick;
+  tick();
+}
+
+void Node::run_due_tick() {
   const base::Duration elapsed = now_ - last_tick_;
   if (stopped_ || elapsed < options_.tick) return;
   // After a pause, tick only once: peers may have sent messages meanwhile, which should be read
   // before a timeout expires.
   last_tick_ = elapsed < 2 * options_.tick ? last_tick_ + options_.tick : now_;
+  tick();
+}
+
+void Node::tick() {
   admission_.recheck_full_disk(now_);
   if (is_only_member()) return;
   // A silent leader gets no responses, and must not take that for the loss of its quorum.

@@ -93,7 +93,7 @@ void Leadership::report_late_heartbeat() {
   const size_t members = members_.roster().members.size();
   const bool leads_others = members > 1 && node_.leads();
   const std::optional<base::MonotonicTime> previous =
-      std::exchange(heartbeat_due_, leads_others ? node_.next_wakeup() : std::nullopt);
+      std::exchange(heartbeat_due_, leads_others ? node_.next_tick() : std::nullopt);
   if (!previous || !heartbeat_due_) return;
   const base::Duration gap = *heartbeat_due_ - *previous;
   const base::Duration expected = 2 * parts_.options.heartbeat;

@@ -12,6 +12,7 @@
 #include "backends/contract/formats/request_ids.h"
 #include "backends/native/entries/conf_change_json.h"
 #include "raft/core/codec.h"
+#include "raft/core/quiet.h"
 
 namespace keelson::native {
 
@@ -114,6 +115,8 @@ bool Replica::turn() {
       parts_.wal.run([this] { (void)parts_.storage.sync(); });
   }
   after_turn();
+  if (core::is_quiet_leader(raft()) && !node_.is_only_member())
+    channel_.inbox.let_responses_wait(raft().term());
   return had_inputs;
 }
 

@@ -36,12 +36,12 @@ TrialResult trial_result_of(const absl::Status& outcome, bool quick) {
 Handover::Handover(const HandoverParts& parts) : parts_(parts), rule_(make_handover_rule(parts)) {}
 
 bool Handover::due() const {
-  if (parts_.node.next_wakeup() != next_tick_) return true;
+  if (parts_.node.next_tick() != next_tick_) return true;
   return next_tick_ && parts_.system.clock.now() >= *next_tick_;
 }
 
 void Handover::step() {
-  next_tick_ = parts_.node.next_wakeup();
+  next_tick_ = parts_.node.next_tick();
   connected_voters_ = count_connected_voters();
   if (!parts_.node.leads()) {
     better_connected_ = MemberId();
