@@ -26,7 +26,7 @@ bool disk_is_tight(const PaceFacts& facts) {
   return facts.disk >= DiskLevel::kTight;
 }
 bool load_is_heavy(const PaceFacts& facts) {
-  return facts.unsaved_bytes > kMaxPacedBytes;
+  return facts.early || facts.unsaved_bytes > kMaxPacedBytes;
 }
 bool is_late(const PaceFacts& facts) {
   return facts.elapsed >= kMaxDoublings * kDoublingTime;

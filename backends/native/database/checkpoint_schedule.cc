@@ -18,6 +18,8 @@ CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const O
   };
   const base::Duration stale = age(stale_since_, state.applied > state.saved);
   const base::Duration unrecorded = age(unrecorded_since_, state.applied > recorded_);
+  heavy_load_ =
+      stale_since_ && stale <= kHeavyLoadWindow && state.unsaved_bytes >= limits_.heavy_load_bytes;
   if (state.wal_bytes > record_at_bytes_) return Due::kSaveAndRecord;
   if (now < retry_at_) return Due::kNothing;
   if (state.tight_disk && state.wal_bytes - recorded_bytes_ > limits_.record_bytes / 8)
@@ -25,7 +27,7 @@ CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const O
   const bool many =
       limits_.record_entries != 0 && state.applied >= recorded_ + limits_.record_entries;
   if (limits_.by_time && (many || unrecorded >= kMaxRecordAge)) return Due::kSaveAndRecord;
-  if (limits_.by_time && stale >= kMaxAge) return Due::kSave;
+  if (limits_.by_time && (stale >= kMaxAge || heavy_load_)) return Due::kSave;
   return state.requested && now >= next_request_at_ ? Due::kSave : Due::kNothing;
 }
 

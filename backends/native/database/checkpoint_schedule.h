@@ -3,6 +3,9 @@
 // Disaster recovery guides copy member/snap/db, so it must not lag far behind the log. A record
 // costs a sync of the WAL and only serves to release segments, so most checkpoints have none.
 //
+// Under a heavy load, checkpoints come early. Each then holds up the WAL's syncs for a short time
+// only, and a restart has little to replay and to write.
+//
 // Pure and not thread-safe.
 #pragma once
 
@@ -20,18 +23,21 @@ class CheckpointSchedule {
   static constexpr base::Duration kMaxAge = std::chrono::seconds(2);
   static constexpr base::Duration kMaxRecordAge = std::chrono::seconds(30);
   static constexpr base::Duration kRetryDelay = std::chrono::seconds(5);
+  static constexpr base::Duration kHeavyLoadWindow = std::chrono::milliseconds(500);
 
   struct Limits {
-    uint64_t record_bytes = 0;          // of the WAL, after which a record is due
-    uint64_t record_entries = 0;        // likewise; 0: no limit
-    bool by_time = true;                // false: neither age nor entries count
-    base::Duration request_interval{};  // between two checkpoints that the store asks for
+    uint64_t record_bytes = 0;               // of the WAL, after which a record is due
+    uint64_t record_entries = 0;             // likewise; 0: no limit
+    bool by_time = true;                     // false: neither age nor entries count
+    base::Duration request_interval{};       // between two checkpoints that the store asks for
+    uint64_t heavy_load_bytes = UINT64_MAX;  // of the WAL, within kHeavyLoadWindow
   };
   // Entries are counted from the log's start, and bytes from any fixed point.
   struct Observation {
     uint64_t applied = 0, saved = 0, wal_bytes = 0;
-    bool requested = false;   // the store waits for a checkpoint
-    bool tight_disk = false;  // records are due eight times as often
+    bool requested = false;      // the store waits for a checkpoint
+    bool tight_disk = false;     // records are due eight times as often
+    uint64_t unsaved_bytes = 0;  // of the WAL
   };
   enum class Due : uint8_t { kNothing, kSave, kSaveAndRecord };
 
@@ -47,6 +53,8 @@ class CheckpointSchedule {
   void on_failed(base::MonotonicTime now, uint64_t wal_bytes);
   // Since when the file lacks a write, as of the last due(); none if it was current.
   std::optional<base::MonotonicTime> stale_since() const { return stale_since_; }
+  // As of the last due().
+  bool is_under_heavy_load() const { return heavy_load_; }
   uint64_t recorded() const { return recorded_; }
 
  private:
@@ -54,6 +62,7 @@ class CheckpointSchedule {
   uint64_t recorded_, record_at_bytes_, recorded_bytes_ = 0;
   std::optional<base::MonotonicTime> stale_since_, unrecorded_since_;
   base::MonotonicTime retry_at_, next_request_at_;
+  bool heavy_load_ = false;
 };
 
 }  // namespace keelson::native

@@ -21,6 +21,7 @@ constexpr base::Duration kAskAgain = std::chrono::milliseconds(20);
 constexpr base::Duration kStateTimeout = std::chrono::minutes(1);
 // A store without room for its newest values asks for a checkpoint after every write.
 constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
+constexpr base::Duration kRestInterval = std::chrono::seconds(1);
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 
@@ -28,7 +29,8 @@ CheckpointSchedule::Limits schedule_limits(const NativeOptions& options) {
   return {.record_bytes = options.checkpoint_bytes,
           .record_entries = options.snapshot_count,
           .by_time = options.keep_database_current,
-          .request_interval = kRequestInterval};
+          .request_interval = kRequestInterval,
+          .heavy_load_bytes = kSyncEvery};
 }
 
 bool is_checkpoint(Planner::Task task) {
@@ -118,6 +120,7 @@ void Checkpointer::save_at_stop(Index committed) {
 void Checkpointer::log_grew(uint64_t bytes, Index last) {
   if (bytes == 0) return;
   parts_.disk.add_written(bytes, last);
+  if (resting_ && resting_.exchange(false)) wake();
   if (!segments_.on_batch(bytes, parts_.disk.wal_bytes())) return;
   // The worker does this too, but may be busy for long.
   if (parts_.disk.level() >= DiskLevel::kTight) parts_.files.set_tight(true);
@@ -194,6 +197,7 @@ Checkpointer::Task Checkpointer::choose_task() {
   seen.log.applied = parts_.store_applied().value();
   seen.log.saved = parts_.database.saved_index().value();
   seen.log.wal_bytes = parts_.disk.wal_bytes();
+  seen.log.unsaved_bytes = parts_.disk.unsaved(Index(seen.log.saved));
   seen.log.requested = requested_;
   seen.log.tight_disk = parts_.disk.level() >= DiskLevel::kTight;
   seen.defragment = !serving_.empty();
@@ -208,8 +212,20 @@ Checkpointer::Task Checkpointer::choose_task() {
 // Neither a change of the keys nor the age of the file is signalled, so the worker always returns.
 base::Duration Checkpointer::idle_time() {
   if (requested_ || !serving_.empty()) return kAskAgain;
+  const bool rests = has_nothing_to_watch();
+  resting_ = rests;
+  const uint64_t wal_bytes = parts_.disk.wal_bytes();  // afterwards, or log_grew() could be missed
+  const bool wal_grew = std::exchange(wal_bytes_seen_, wal_bytes) != wal_bytes;
+  if (wal_grew) resting_ = false;
   const base::Lock lock(mutex_);
-  return asked_.empty() ? Planner::kInterval : kAskAgain;
+  if (!asked_.empty()) return kAskAgain;
+  return rests && !wal_grew ? kRestInterval : Planner::kInterval;
+}
+
+bool Checkpointer::has_nothing_to_watch() const {
+  const bool file_is_current = parts_.store_applied() <= parts_.database.saved_index();
+  const bool is_at_work = parts_.database.has_background_work() || reencryption_.under_way();
+  return file_is_current && !is_at_work && parts_.disk.level() == DiskLevel::kAmple;
 }
 
 void Checkpointer::measure_disk() {
@@ -268,6 +284,7 @@ std::optional<uint64_t> Checkpointer::piece_bytes(const CurrentStep& step) {
   PaceFacts facts;
   facts.store_waits = step.serves_request || requested_;
   facts.replacing = planner_.busy() || !serving_.empty();
+  facts.early = planner_.schedule().is_under_heavy_load();
   facts.disk = parts_.disk.level();
   facts.unsaved_bytes = parts_.disk.unsaved(parts_.database.saved_index());
   facts.elapsed = now() - step.planned.started;

@@ -100,6 +100,7 @@ class Checkpointer {
   Round begin_round();
   Task choose_task();
   base::Duration idle_time();
+  bool has_nothing_to_watch() const;
   void measure_disk();
 
   void begin_step(Task task);
@@ -126,9 +127,11 @@ class Checkpointer {
   std::optional<Round> round_;
   std::optional<CurrentStep> step_;
   std::vector<Defragmentation> serving_;  // by the rewrite that is under way, or the next
+  uint64_t wal_bytes_seen_ = 0;           // at the end of the last round
 
   std::atomic<base::MonotonicTime> current_at_{now()};  // of the file
   std::atomic<bool> requested_{false};
+  std::atomic<bool> resting_{false};  // the worker sleeps for long, so a write has to wake it
 
   base::Mutex mutex_;
   bool running_ ABSL_GUARDED_BY(mutex_) = false;

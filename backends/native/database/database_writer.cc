@@ -368,6 +368,10 @@ void DatabaseWriter::set_failing(bool failing) {
   parts_.listener.on_values_stored();
 }
 
+bool DatabaseWriter::has_background_work() const {
+  return verifying() || scrubber_.is_within_pass() || !replaced_.empty();
+}
+
 void DatabaseWriter::free_replaced() {
   if (replaced_.free_unused(parts_.system.clock.now(), parts_.disk.level() >= DiskLevel::kShort))
     warn_of_torn_copies();

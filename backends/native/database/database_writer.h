@@ -65,6 +65,8 @@ class DatabaseWriter {
   void scrub();
   // From scrub() finding that until the file is replaced or found intact.
   bool damaged() const { return damaged_generation_ == generation_.load(); }
+  // Whether scrub() or free_replaced() has work that goes on without a write.
+  bool has_background_work() const;
   // Thread-safe. Has scrub() verify the whole file now. If it is intact, generation() changes.
   void request_verification() { verification_requested_ = true; }
   bool verifying() const { return verification_requested_ || verifying_; }  // thread-safe

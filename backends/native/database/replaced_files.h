@@ -21,6 +21,7 @@ class ReplacedFiles {
   bool free_unused(base::MonotonicTime now, bool short_of_space);
   // Closes them without steps, which may delay the WAL's syncs. `even_if_open`: in another process.
   void close_now(bool even_if_open);
+  bool empty() const { return files_.empty(); }
 
  private:
   struct Replaced {

@@ -24,6 +24,7 @@ class Scrubber {
   // interval anew. REQUIRES: file.contents().
   absl::StatusOr<bool> step(const DatabaseFile& file, base::MonotonicTime now);
   void begin_pass(const DatabaseFile& file, base::MonotonicTime at);
+  bool is_within_pass() const { return level_ > 0 || next_ > 0; }
 
  private:
   absl::StatusOr<bool> verify_some(const DatabaseFile& file);

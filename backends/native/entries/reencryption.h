@@ -31,6 +31,7 @@ class Reencryption {
   // Returns whether it waits for a rewrite of the database file that begins after this call.
   // REQUIRES: no rewrite is under way.
   bool step(Index applied);
+  bool under_way() const { return parts_.encryption.reencrypting(); }
   // The ends of such a rewrite.
   void on_rewritten();
   void on_rewrite_postponed() {

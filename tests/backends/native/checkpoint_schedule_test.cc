@@ -38,6 +38,22 @@ TEST(CheckpointSchedule, RecordsAtOnceAfterEnoughBytesOrEntries) {
   EXPECT_EQ(schedule.due({}, {10'008, 10'007, 66 << 20}), Due::kSaveAndRecord);
 }
 
+TEST(CheckpointSchedule, SavesEarlyOnlyUnderAHeavyLoad) {
+  CheckpointSchedule::Limits limits = kLimits;
+  limits.heavy_load_bytes = 8 << 20;
+  const auto due_after = [&](int milliseconds, uint64_t unsaved_bytes) {
+    CheckpointSchedule schedule(limits, 7);
+    schedule.on_saved({});
+    const Due due = schedule.due({std::chrono::milliseconds(milliseconds)},
+                                 {.applied = 8, .saved = 7, .unsaved_bytes = unsaved_bytes});
+    EXPECT_EQ(schedule.is_under_heavy_load(), due == Due::kSave);
+    return due;
+  };
+  EXPECT_EQ(due_after(400, 8 << 20), Due::kSave);
+  EXPECT_EQ(due_after(400, 7 << 20), Due::kNothing);
+  EXPECT_EQ(due_after(600, 8 << 20), Due::kNothing);
+}
+
 TEST(CheckpointSchedule, SpacesOutWhatTheStoreAsksFor) {
   CheckpointSchedule schedule(kLimits, 7);
   const CheckpointSchedule::Observation asked{.applied = 8, .saved = 7, .requested = true};
