@@ -1,8 +1,11 @@
 #include "backends/sql/log/heartbeat.h"
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "api/base/status.h"
+#include "backends/sql/tables/instance_table.h"
 #include "backends/sql/tables/server_record.h"
 
 namespace keelson::sql {
@@ -14,6 +17,14 @@ constexpr base::Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr base::Duration kMaxHeartbeatDelay = std::chrono::seconds(2);
 constexpr base::Duration kHeartbeatCheckInterval = std::chrono::milliseconds(250);
 constexpr base::Duration kHeartbeatRetryDelay = std::chrono::seconds(2);
+
+// No other instance waits for the heartbeats in an exclusive database, and each costs a sync.
+absl::StatusOr<bool> has_recent_heartbeat(Session& session, int64_t instance) {
+  constexpr int64_t kRecentMilliseconds = 3000;
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> recent,
+                           read_instances(session, kRecentMilliseconds));
+  return std::ranges::find(recent, instance, &InstanceRow::id) != recent.end();
+}
 
 }  // namespace
 
@@ -36,6 +47,10 @@ absl::Status Heartbeat::write_if_due(Session& session) {
   if (record.takeover() != progress_.memory().takeover) {
     queue_.request({.verify = true});
     progress_.request_survey();
+  }
+  if (env_.database.exclusive()) {
+    KEELSON_ASSIGN_OR_RETURN(const bool is_recent, has_recent_heartbeat(session, env_.instance));
+    if (is_recent) return absl::OkStatus();
   }
   const bool was_alone = !registry_.shared();
   KEELSON_RETURN_IF_ERROR(

@@ -12,6 +12,8 @@ namespace keelson::sql {
 namespace {
 
 constexpr base::Duration kRoundInterval = std::chrono::milliseconds(200);
+// An exclusive database has no other instance whose announcement must be noticed soon.
+constexpr base::Duration kExclusiveRoundInterval = std::chrono::seconds(1);
 constexpr base::Duration kMeasurementInterval = std::chrono::seconds(10);
 // A failed write takes space until the database cleans up, which matters on a full disk.
 constexpr base::Duration kDelayAfterFailure = std::chrono::seconds(5);
@@ -129,8 +131,10 @@ absl::StatusOr<base::Duration> Maintenance::maintain(backends::LogListener& list
     reclaimer_.measure(*session_);
   }
   // Between the steps of a long job, writers get as much time as a step took.
-  return reclaiming || reencrypting ? std::min(env_.clock.now() - now, kRoundInterval)
-                                    : kRoundInterval;
+  if (reclaiming || reencrypting) return std::min(env_.clock.now() - now, kRoundInterval);
+  const bool has_work = deps_.encryption.configured() || env_.database.out_of_space() ||
+                        checkpointer_.backing_off(now);
+  return env_.database.exclusive() && !has_work ? kExclusiveRoundInterval : kRoundInterval;
 }
 
 void Maintenance::on_error(std::string_view task, const absl::Status& status) {

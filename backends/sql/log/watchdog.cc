@@ -5,6 +5,8 @@ namespace keelson::sql {
 namespace {
 
 constexpr base::Duration kInterval = std::chrono::milliseconds(200);
+// For an exclusive database, it only ends requests that have waited for seconds.
+constexpr base::Duration kExclusiveInterval = std::chrono::seconds(1);
 constexpr base::Duration kReadTimeout = std::chrono::seconds(5);  // below etcd's request timeout
 constexpr base::Duration kDrainTimeout = std::chrono::seconds(2);
 constexpr base::Duration kFinishTimeout = std::chrono::seconds(5);
@@ -33,7 +35,7 @@ bool Watchdog::wait_past(Phase phase, base::Duration timeout) {
 void Watchdog::run() {
   // An exclusive database gets no queries while there is nothing to write.
   const bool shared = !env_.database.exclusive();
-  while (!wait_past(Phase::kRunning, kInterval)) {
+  while (!wait_past(Phase::kRunning, shared ? kInterval : kExclusiveInterval)) {
     const base::MonotonicTime now = env_.clock.now();
     if (now.since_start > kReadTimeout) barrier_.expire({now.since_start - kReadTimeout});
     listener_.try_refuse_expired();
