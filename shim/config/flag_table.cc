@@ -342,7 +342,7 @@ constexpr FlagSpec kFlags[] = {
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
     {"value-cache-bytes", kBytes, "0", "value-cache-bytes", kBuilt, kKeelson,
      "Keep at most this many bytes of values in memory, and read the others from disk. 0 means a "
-     "quarter of the memory limit, and at most 320 MiB."},
+     "quarter of the memory limit, and at most 256 MiB."},
     {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
      "Directory where the SQL backends keep a temporary, encrypted file of values "
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},
@@ -353,7 +353,8 @@ constexpr FlagSpec kFlags[] = {
     {"fair-scheduling", kBool, "true", "fair-scheduling", kBuilt, kKeelson,
      "Share an overloaded server evenly among its callers."},
     {"io-threads", kUint, "0", "io-threads", kBuilt, kKeelson,
-     "Number of network I/O threads. 0 means one per CPU core, if 128 files may be open for each."},
+     "Number of network I/O threads. 0 means one per CPU core within the container's CPU limit, if "
+     "128 files may be open for each."},
     {"upgrade-cluster-version", kBool, "false", "upgrade-cluster-version", kBuilt, kKeelson,
      "Raise cluster version 3.6 to 3.7 once all members support it, as etcd does. A rollback to "
      "etcd 3.6 then needs `etcdctl downgrade`."},

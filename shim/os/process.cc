@@ -8,6 +8,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
@@ -47,22 +48,24 @@ void lower(MemoryBound& bound, const std::string& file) {
   if (bound.bytes == 0 || limit < bound.bytes) bound = {limit, file};
 }
 
-// The limits in `mount` of the group `path` and of every group above it: each of them holds. Inside
-// a container the path may name groups that the mount does not show; its root is then the own
-// group.
-void lower_by_group(MemoryBound& bound, const std::string& mount, std::string path,
-                    const std::string& file) {
+// A control group whose limits hold for this process.
+struct ControlGroup {
+  std::string folder;
+  bool unified = false;  // of version 2
+};
+
+// The group `path` in `mount` and every group above it. Inside a container the path may name groups
+// that the mount does not show; its root is then the own group.
+void add_with_parents(const ControlGroup& mount, std::string path, std::vector<ControlGroup>& out) {
   while (path.size() > 1 && path[0] == '/') {
-    lower(bound, mount + path + "/" + file);
+    out.push_back({mount.folder + path, mount.unified});
     path.resize(path.rfind('/'));
   }
-  lower(bound, mount + "/" + file);
+  out.push_back(mount);
 }
 
-}  // namespace
-
-MemoryBound memory_bound(const std::string& root) {
-  MemoryBound bound{machine_memory(root), "machine"};
+std::vector<ControlGroup> control_groups(const std::string& root, const std::string& controller) {
+  std::vector<ControlGroup> groups;
   std::istringstream lines(slurp(root + "/proc/self/cgroup"));
   for (std::string line; std::getline(lines, line);) {
     // "hierarchy:controllers:path"; hierarchy 0 without controllers is version 2.
@@ -72,12 +75,41 @@ MemoryBound memory_bound(const std::string& root) {
     std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     std::string path = line.substr(second + 1);
     if (controllers == ",,") {
-      lower_by_group(bound, root + "/sys/fs/cgroup", path, "memory.max");
-    } else if (controllers.find(",memory,") != std::string::npos) {
-      lower_by_group(bound, root + "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes");
+      add_with_parents({root + "/sys/fs/cgroup", true}, path, groups);
+    } else if (controllers.find("," + controller + ",") != std::string::npos) {
+      add_with_parents({root + "/sys/fs/cgroup/" + controller, false}, path, groups);
     }
   }
+  return groups;
+}
+
+// Rounded up. None if the group has no limit, which it shows as "max" or -1.
+std::optional<uint64_t> cores_of(const ControlGroup& group) {
+  std::istringstream text(group.unified ? slurp(group.folder + "/cpu.max")
+                                        : slurp(group.folder + "/cpu.cfs_quota_us") + " " +
+                                              slurp(group.folder + "/cpu.cfs_period_us"));
+  int64_t quota = 0, period = 0;
+  text >> quota >> period;
+  if (quota <= 0 || period <= 0) return std::nullopt;
+  return (quota - 1) / period + 1;
+}
+
+}  // namespace
+
+MemoryBound memory_bound(const std::string& root) {
+  MemoryBound bound{machine_memory(root), "machine"};
+  for (const ControlGroup& group : control_groups(root, "memory"))
+    lower(bound, group.folder + (group.unified ? "/memory.max" : "/memory.limit_in_bytes"));
   return bound;
+}
+
+std::optional<uint64_t> cpu_limit(const std::string& root) {
+  std::optional<uint64_t> limit;
+  for (const ControlGroup& group : control_groups(root, "cpu")) {
+    if (const std::optional<uint64_t> cores = cores_of(group))
+      limit = std::min(*cores, limit.value_or(*cores));
+  }
+  return limit;
 }
 
 void fill_standard_streams() {
@@ -105,9 +137,13 @@ std::vector<std::string> command_line() {
 }
 
 size_t usable_cores() {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  return sched_getaffinity(0, sizeof set, &set) == 0 ? static_cast<size_t>(CPU_COUNT(&set)) : 1;
+  static const size_t cores = [] {
+    cpu_set_t set;
+    CPU_ZERO(&set);
+    const uint64_t allowed = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
+    return std::min(allowed, cpu_limit().value_or(allowed));
+  }();
+  return cores;
 }
 
 uint64_t open_descriptors() {

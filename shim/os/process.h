@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +20,11 @@ struct MemoryBound {
 // root; the smallest counts. `root` stands in front of /proc and /sys in tests.
 MemoryBound memory_bound(const std::string& root = "");
 
-// The cores that this process may run on; at least 1.
+// The smallest CPU quota of those control groups, rounded up to whole cores. None if there is none.
+std::optional<uint64_t> cpu_limit(const std::string& root = "");
+
+// The cores that this process may run on, but no more than cpu_limit(); at least 1. All calls give
+// the result of the first, so that the pools agree.
 size_t usable_cores();
 
 // Descriptors open now, and the soft limit of this process.

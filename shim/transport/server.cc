@@ -1,7 +1,5 @@
 #include "shim/transport/server.h"
 
-#include <sched.h>
-
 #include <latch>
 #include <mutex>
 #include <utility>
@@ -18,13 +16,6 @@ namespace {
 // How long answers that end the calls may take to be written before connections are cut.
 constexpr base::Duration kLastWords = std::chrono::milliseconds(500);
 
-// Cores that this process may run on.
-int usable_cores() {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  return sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
-}
-
 class RealServer final : public Server {
  public:
   RealServer(const ServerOptions& options, ServerParts parts)
@@ -32,8 +23,8 @@ class RealServer final : public Server {
         metrics_(parts.metrics),
         threads_(parts.threads),
         shared_(std::make_unique<Shared>(options, std::move(parts))) {
-    int loops = shared_->options.io_threads;
-    if (loops <= 0) loops = usable_cores();
+    const int loops = shared_->options.io_threads;
+    KEELSON_CHECK(loops > 0, "a server has an I/O thread");
     for (int i = 0; i < loops; ++i) loops_.push_back(std::make_unique<IoLoop>(*shared_));
   }
   ~RealServer() override {

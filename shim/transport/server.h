@@ -63,7 +63,7 @@ struct Listen {
 };
 
 struct ServerOptions {
-  int io_threads = 0;                          // 0: one per core
+  int io_threads = 2;
   size_t max_message_bytes = 2 * 1024 * 1024;  // of one request message
   uint32_t max_concurrent_streams = UINT32_MAX;
   bool reuse_address = false, reuse_port = false;

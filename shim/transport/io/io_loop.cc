@@ -42,8 +42,8 @@ IoLoop::IoLoop(Shared& shared)
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)),
       now_(shared.clock.now()),
       timers_(now_),
-      read_buffer_(std::make_unique<char[]>(kReadBytes)),
-      plain_buffer_(std::make_unique<char[]>(kReadBytes)) {
+      read_buffer_(std::make_unique_for_overwrite<char[]>(kReadBytes)),
+      plain_buffer_(std::make_unique_for_overwrite<char[]>(kReadBytes)) {
   KEELSON_CHECK(epoll_fd_ >= 0, "epoll_create1 failed");
   watch(inbox_->wake_fd(), nullptr, EPOLLIN | EPOLLET);
 }

@@ -63,6 +63,29 @@ TEST_F(MemoryBoundTest, OddTextIsNoLimit) {
   EXPECT_EQ(memory_bound(root_).bytes, 8'192'000'000u);
 }
 
+using CpuLimitTest = MemoryBoundTest;
+
+TEST_F(CpuLimitTest, IsTheSmallestQuotaRoundedUp) {
+  put("/proc/self/cgroup", "0::/pods/a\n");
+  put("/sys/fs/cgroup/pods/a/cpu.max", "max 100000\n");
+  EXPECT_EQ(cpu_limit(root_), std::nullopt);
+  put("/sys/fs/cgroup/pods/cpu.max", "400000 100000\n");
+  EXPECT_EQ(cpu_limit(root_), 4u);
+  put("/sys/fs/cgroup/pods/a/cpu.max", "125000 50000\n");
+  EXPECT_EQ(cpu_limit(root_), 3u);
+  put("/sys/fs/cgroup/cpu.max", "1000 100000\n");
+  EXPECT_EQ(cpu_limit(root_), 1u);
+}
+
+TEST_F(CpuLimitTest, VersionOne) {
+  put("/proc/self/cgroup", "6:cpuset:/y\n5:cpu,cpuacct:/x\n");
+  put("/sys/fs/cgroup/cpu/x/cpu.cfs_period_us", "100000\n");
+  put("/sys/fs/cgroup/cpu/x/cpu.cfs_quota_us", "-1\n");
+  EXPECT_EQ(cpu_limit(root_), std::nullopt);
+  put("/sys/fs/cgroup/cpu/x/cpu.cfs_quota_us", "150000\n");
+  EXPECT_EQ(cpu_limit(root_), 2u);
+}
+
 TEST(Process, DescriptorsAreCounted) {
   uint64_t before = open_descriptors();
   int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
