@@ -160,14 +160,12 @@ std::vector<double> Histogram::exponential(double start, double factor, int coun
 }
 
 Registry::Family& Registry::family(std::string_view name, std::string_view help, Type type) {
-  auto family = std::find_if(families_.begin(), families_.end(),
-                             [&](const Family& f) { return f.name == name; });
-  if (family == families_.end()) {
-    families_.push_back(Family{std::string(name), std::string(help), type, {}, {}});
-    family = std::prev(families_.end());
-  }
-  KEELSON_CHECK(family->type == type && family->help == help, "one type and help per family");
-  return *family;
+  auto found = families_.find(name);
+  if (found == families_.end())
+    found = families_.emplace(name, Family{std::string(help), type, {}, {}}).first;
+  Family& family = found->second;
+  KEELSON_CHECK(family.type == type && family.help == help, "one type and help per family");
+  return family;
 }
 
 Registry::Series& Registry::add(std::string_view name, std::string_view help, Type type,
@@ -175,12 +173,7 @@ Registry::Series& Registry::add(std::string_view name, std::string_view help, Ty
   Family& in = family(name, help, type);
   KEELSON_CHECK(!in.read_all, "one way to read a family");
   std::sort(labels.begin(), labels.end());
-  for (Series& series : in.series) {
-    if (series.labels == labels) return series;
-  }
-  in.series.emplace_back();
-  in.series.back().labels = std::move(labels);
-  return in.series.back();
+  return in.series[std::move(labels)];
 }
 
 Counter& Registry::counter(std::string_view name, std::string_view help, Labels labels) {
@@ -223,44 +216,39 @@ void Registry::computed_family(std::string_view name, std::string_view help,
   in.read_all = std::move(read);
 }
 
-void Registry::show(const Family& family, const Series& series, std::string& out) {
+void Registry::show(const std::string& name, const Labels& labels, const Series& series,
+                    std::string& out) {
   if (series.histogram) {
-    append_histogram(out, family.name, series.labels, *series.histogram);
+    append_histogram(out, name, labels, *series.histogram);
     return;
   }
   double value = series.read      ? series.read()
                  : series.counter ? static_cast<double>(series.counter->value())
                                   : static_cast<double>(series.gauge->value());
-  append_sample(out, family.name, "", series.labels, value);
+  append_sample(out, name, "", labels, value);
 }
 
-void Registry::show(const Family& family, std::string& out) {
+void Registry::show(const std::string& name, const Family& family, std::string& out) {
   std::vector<Sample> samples;
   if (family.read_all) samples = family.read_all();
   if (samples.empty() && family.series.empty()) return;
   static constexpr std::string_view kTypes[] = {"counter", "gauge", "histogram"};
-  out.append("# HELP ").append(family.name).push_back(' ');
+  out.append("# HELP ").append(name).push_back(' ');
   append_escaped(out, family.help, false);
-  out.append("\n# TYPE ").append(family.name).push_back(' ');
+  out.append("\n# TYPE ").append(name).push_back(' ');
   out.append(kTypes[static_cast<int>(family.type)]).push_back('\n');
-  std::vector<const Series*> rows;
-  for (const Series& series : family.series) rows.push_back(&series);
-  std::sort(rows.begin(), rows.end(),
-            [](const Series* a, const Series* b) { return a->labels < b->labels; });
-  for (const Series* series : rows) show(family, *series, out);
+  for (const auto& [labels, series] : family.series) show(name, labels, series, out);
   for (const Sample& sample : samples) {
-    append_sample(out, family.name, "", sample.labels, sample.value);
+    append_sample(out, name, "", sample.labels, sample.value);
   }
 }
 
-std::string Registry::text() const {
+std::string Registry::text(std::string_view prefix) const {
   const Lock lock(mutex_);
-  std::vector<const Family*> sorted;
-  for (const Family& family : families_) sorted.push_back(&family);
-  std::sort(sorted.begin(), sorted.end(),
-            [](const Family* a, const Family* b) { return a->name < b->name; });
   std::string out;
-  for (const Family* family : sorted) show(*family, out);
+  for (const auto& [name, family] : families_) {
+    if (name.starts_with(prefix)) show(name, family, out);
+  }
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -98,32 +99,33 @@ class Registry {
                        std::function<std::vector<Sample>()> read);
 
   // The Prometheus text format 0.0.4, families sorted by name; one without series is left out.
-  std::string text() const;
+  // Only those whose names begin with `prefix`.
+  std::string text(std::string_view prefix = "") const;
 
  private:
   enum class Type { kCounter, kGauge, kHistogram };
   struct Series {
-    Labels labels;
     Counter* counter = nullptr;
     Gauge* gauge = nullptr;
     Histogram* histogram = nullptr;
     std::function<double()> read;
   };
   struct Family {
-    std::string name, help;
+    std::string help;
     Type type;
-    std::deque<Series> series;
+    std::map<Labels, Series> series;
     std::function<std::vector<Sample>()> read_all;  // instead of series
   };
   Family& family(std::string_view name, std::string_view help, Type type)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Series& add(std::string_view name, std::string_view help, Type type, Labels labels)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  static void show(const Family& family, std::string& out);
-  static void show(const Family& family, const Series& series, std::string& out);
+  static void show(const std::string& name, const Family& family, std::string& out);
+  static void show(const std::string& name, const Labels& labels, const Series& series,
+                   std::string& out);
 
   mutable Mutex mutex_;
-  std::deque<Family> families_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Family, std::less<>> families_ ABSL_GUARDED_BY(mutex_);
   std::deque<Counter> counters_ ABSL_GUARDED_BY(mutex_);
   std::deque<Gauge> gauges_ ABSL_GUARDED_BY(mutex_);
   std::deque<Histogram> histograms_ ABSL_GUARDED_BY(mutex_);

@@ -1,5 +1,6 @@
 #include "backends/sql/log/position_saver.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/base/replace_file.h"
@@ -9,7 +10,7 @@ namespace keelson::sql {
 
 namespace {
 constexpr base::Duration kSaveInterval = std::chrono::seconds(1);
-constexpr size_t kMaxPositionFileBytes = size_t{1} << 20;
+constexpr uint64_t kMaxPositionFileBytes = uint64_t{1} << 20;
 }  // namespace
 
 PositionSaver::PositionSaver(const Environment& env, const Progress& progress)
@@ -21,8 +22,9 @@ SavedPosition PositionSaver::read() {
   if (env_.options.data_dir.empty() || !env_.files.exists(path_)) return {};
   const absl::StatusOr<std::unique_ptr<base::File>> file =
       env_.files.open(path_, base::OpenMode::kRead, 0);
-  absl::Status status = file.status();
-  if (status.ok()) status = (*file)->read_at(0, kMaxPositionFileBytes, saved_);
+  const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->size() : file.status();
+  absl::Status status = size.status();
+  if (status.ok()) status = (*file)->read_at(0, std::min(*size, kMaxPositionFileBytes), saved_);
   absl::StatusOr<SavedPosition> saved = status.ok() ? decode_position(saved_) : status;
   if (saved.ok()) return *std::move(saved);
   KEELSON_LOG(env_.logger, kWarn, "cannot read the position file; starting without it",

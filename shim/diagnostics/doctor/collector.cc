@@ -18,6 +18,7 @@ namespace keelson::diagnostics {
 
 namespace {
 
+constexpr char kCommitHistogram[] = "etcd_disk_wal_fsync_duration_seconds";
 constexpr base::Duration kStoreTimeout = std::chrono::seconds(5);
 constexpr base::Duration kDatabaseTimeout = std::chrono::seconds(8);
 constexpr base::Duration kHashTimeout = std::chrono::seconds(30);
@@ -49,10 +50,11 @@ Collector::Collector(CollectorOptions options, const MemberDeps& deps,
       deps_(deps),
       resources_(resources),
       certificates_(certificates),
-      commits_("etcd_disk_wal_fsync_duration_seconds", deps.runtime.clock.now()) {}
+      commits_(kCommitHistogram, deps.runtime.clock.now()) {}
 
 void Collector::sample() {
-  commits_.sample(MetricsPage(deps_.runtime.metrics.text()), deps_.runtime.clock.now());
+  commits_.sample(MetricsPage(deps_.runtime.metrics.text(kCommitHistogram)),
+                  deps_.runtime.clock.now());
   time_since_compaction();
 }
 

@@ -7,6 +7,7 @@
 
 #include <utility>
 
+#include "api/base/check.h"
 #include "shim/transport/tls/client_certificate.h"
 #include "shim/transport/tls/tls_context.h"
 #include "shim/transport/tls/tls_session.h"
@@ -118,6 +119,9 @@ std::shared_ptr<ClientTlsContext> ClientTlsContext::make(const ClientTls& option
                                                          std::string& error) {
   std::shared_ptr<ClientTlsContext> made(new ClientTlsContext(options));
   made->stamps_ = made->stamps();
+  // Parsing the system's authorities would be a third of a start, and most servers never need them.
+  const bool has_files_to_check = !options.ca_file.empty() || !options.cert_file.empty();
+  if (!has_files_to_check) return made;
   made->context_ = make_client_context(options, error);
   return made->context_ != nullptr ? made : nullptr;
 }
@@ -128,7 +132,7 @@ std::string ClientTlsContext::stamps() const {
 
 std::unique_ptr<TlsSession> ClientTlsContext::connect(const std::string& host) {
   std::lock_guard lock(mutex_);
-  if (std::string fresh = stamps(); fresh != stamps_) {
+  if (std::string fresh = stamps(); fresh != stamps_ || context_ == nullptr) {
     // While they are being replaced the old ones serve on.
     std::string error;
     if (SslContext context = make_client_context(options_, error)) {
@@ -136,6 +140,7 @@ std::unique_ptr<TlsSession> ClientTlsContext::connect(const std::string& host) {
       stamps_ = std::move(fresh);
     }
   }
+  KEELSON_CHECK(context_ != nullptr, "a context without files can always be made");
   return std::make_unique<TlsSession>(context_.get(), context_,
                                       options_.server_name.empty() ? host : options_.server_name);
 }
