@@ -11,8 +11,9 @@ const char* malloc_conf =
     // Several threads allocate records, and arenas do not share free memory. Thread caches keep
     // most allocations away from the arena's locks.
     "narenas:1,oversize_threshold:0,"
-    // Return unused pages even when the server is idle, but not between two large responses.
-    "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,"
+    // Return unused pages even when the server is idle, but not between two large responses or two
+    // checkpoints, which would fault them in again.
+    "background_thread:true,dirty_decay_ms:5000,muzzy_decay_ms:0,"
     // Split a large free range rather than touch new pages.
     "lg_extent_max_active_fit:64,"
     // The kernel would fill returned pages again to form huge pages.
