@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/base/seconds.h"
+
 namespace keelson::native {
 
 namespace {
@@ -11,6 +13,14 @@ constexpr uint64_t kRetryBytes = uint64_t{8} << 20;
 CheckpointSchedule::CheckpointSchedule(const Limits& limits, uint64_t recorded)
     : limits_(limits), recorded_(recorded), record_at_bytes_(limits.record_bytes) {}
 
+// The window is longer than usual after a slow checkpoint, and then needs more bytes.
+bool CheckpointSchedule::load_is_heavy(Mark now) const {
+  const double windows =
+      base::seconds(now.time - window_start_.time) / base::seconds(kHeavyLoadWindow);
+  const auto bytes = static_cast<double>(now.wal_bytes - window_start_.wal_bytes);
+  return bytes >= static_cast<double>(limits_.heavy_load_bytes) * std::max(windows, 1.0);
+}
+
 CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const Observation& state) {
   const auto age = [now](std::optional<base::MonotonicTime>& since, bool holds) {
     since = holds ? std::optional(since.value_or(now)) : std::nullopt;
@@ -18,8 +28,9 @@ CheckpointSchedule::Due CheckpointSchedule::due(base::MonotonicTime now, const O
   };
   const base::Duration stale = age(stale_since_, state.applied > state.saved);
   const base::Duration unrecorded = age(unrecorded_since_, state.applied > recorded_);
-  heavy_load_ =
-      stale_since_ && stale <= kHeavyLoadWindow && state.unsaved_bytes >= limits_.heavy_load_bytes;
+  const Mark mark{now, state.wal_bytes};
+  heavy_load_ = stale_since_ && load_is_heavy(mark);
+  if (heavy_load_ || now - window_start_.time >= kHeavyLoadWindow) window_start_ = mark;
   if (state.wal_bytes > record_at_bytes_) return Due::kSaveAndRecord;
   if (now < retry_at_) return Due::kNothing;
   if (state.tight_disk && state.wal_bytes - recorded_bytes_ > limits_.record_bytes / 8)

@@ -23,7 +23,7 @@ class CheckpointSchedule {
   static constexpr base::Duration kMaxAge = std::chrono::seconds(2);
   static constexpr base::Duration kMaxRecordAge = std::chrono::seconds(30);
   static constexpr base::Duration kRetryDelay = std::chrono::seconds(5);
-  static constexpr base::Duration kHeavyLoadWindow = std::chrono::milliseconds(500);
+  static constexpr base::Duration kHeavyLoadWindow = std::chrono::milliseconds(250);
 
   struct Limits {
     uint64_t record_bytes = 0;               // of the WAL, after which a record is due
@@ -35,9 +35,8 @@ class CheckpointSchedule {
   // Entries are counted from the log's start, and bytes from any fixed point.
   struct Observation {
     uint64_t applied = 0, saved = 0, wal_bytes = 0;
-    bool requested = false;      // the store waits for a checkpoint
-    bool tight_disk = false;     // records are due eight times as often
-    uint64_t unsaved_bytes = 0;  // of the WAL
+    bool requested = false;   // the store waits for a checkpoint
+    bool tight_disk = false;  // records are due eight times as often
   };
   enum class Due : uint8_t { kNothing, kSave, kSaveAndRecord };
 
@@ -58,10 +57,19 @@ class CheckpointSchedule {
   uint64_t recorded() const { return recorded_; }
 
  private:
+  // The end of the WAL at some moment.
+  struct Mark {
+    base::MonotonicTime time;
+    uint64_t wal_bytes = 0;
+  };
+
+  bool load_is_heavy(Mark now) const;
+
   const Limits limits_;
   uint64_t recorded_, record_at_bytes_, recorded_bytes_ = 0;
   std::optional<base::MonotonicTime> stale_since_, unrecorded_since_;
   base::MonotonicTime retry_at_, next_request_at_;
+  Mark window_start_;  // over which the load is measured
   bool heavy_load_ = false;
 };
 

@@ -22,6 +22,7 @@ constexpr base::Duration kStateTimeout = std::chrono::minutes(1);
 // A store without room for its newest values asks for a checkpoint after every write.
 constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
 constexpr base::Duration kRestInterval = std::chrono::seconds(1);
+constexpr uint64_t kHeavyLoadBytes = uint64_t{4} << 20;
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 
@@ -30,7 +31,7 @@ CheckpointSchedule::Limits schedule_limits(const NativeOptions& options) {
           .record_entries = options.snapshot_count,
           .by_time = options.keep_database_current,
           .request_interval = kRequestInterval,
-          .heavy_load_bytes = kSyncEvery};
+          .heavy_load_bytes = kHeavyLoadBytes};
 }
 
 bool is_checkpoint(Planner::Task task) {
@@ -197,7 +198,6 @@ Checkpointer::Task Checkpointer::choose_task() {
   seen.log.applied = parts_.store_applied().value();
   seen.log.saved = parts_.database.saved_index().value();
   seen.log.wal_bytes = parts_.disk.wal_bytes();
-  seen.log.unsaved_bytes = parts_.disk.unsaved(Index(seen.log.saved));
   seen.log.requested = requested_;
   seen.log.tight_disk = parts_.disk.level() >= DiskLevel::kTight;
   seen.defragment = !serving_.empty();

@@ -40,18 +40,21 @@ TEST(CheckpointSchedule, RecordsAtOnceAfterEnoughBytesOrEntries) {
 
 TEST(CheckpointSchedule, SavesEarlyOnlyUnderAHeavyLoad) {
   CheckpointSchedule::Limits limits = kLimits;
-  limits.heavy_load_bytes = 8 << 20;
-  const auto due_after = [&](int milliseconds, uint64_t unsaved_bytes) {
+  limits.heavy_load_bytes = 4 << 20;
+  // A small write comes first. A second later, the WAL has grown by `bytes` within that time.
+  const auto due_after = [&](int milliseconds, uint64_t bytes) {
     CheckpointSchedule schedule(limits, 7);
-    schedule.on_saved({});
-    const Due due = schedule.due({std::chrono::milliseconds(milliseconds)},
-                                 {.applied = 8, .saved = 7, .unsaved_bytes = unsaved_bytes});
+    for (const int second : {0, 1})
+      EXPECT_EQ(schedule.due({seconds(second)}, {.applied = 8, .saved = 7}), Due::kNothing);
+    const Due due = schedule.due({std::chrono::milliseconds(1000 + milliseconds)},
+                                 {.applied = 9, .saved = 7, .wal_bytes = bytes});
     EXPECT_EQ(schedule.is_under_heavy_load(), due == Due::kSave);
     return due;
   };
-  EXPECT_EQ(due_after(400, 8 << 20), Due::kSave);
-  EXPECT_EQ(due_after(400, 7 << 20), Due::kNothing);
-  EXPECT_EQ(due_after(600, 8 << 20), Due::kNothing);
+  EXPECT_EQ(due_after(200, 4 << 20), Due::kSave);
+  EXPECT_EQ(due_after(10, 3 << 20), Due::kNothing);
+  EXPECT_EQ(due_after(900, 14 << 20), Due::kNothing);
+  EXPECT_EQ(due_after(900, 15 << 20), Due::kSave);
 }
 
 TEST(CheckpointSchedule, SpacesOutWhatTheStoreAsksFor) {
