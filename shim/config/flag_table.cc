@@ -342,7 +342,7 @@ constexpr FlagSpec kFlags[] = {
      "machine's or cgroup's memory, and at least --memory-limit-bytes."},
     {"value-cache-bytes", kBytes, "0", "value-cache-bytes", kBuilt, kKeelson,
      "Keep at most this many bytes of values in memory, and read the others from disk. 0 means a "
-     "quarter of the memory limit, and at most 256 MiB."},
+     "quarter of the memory limit, and at most 320 MiB, of which the index may take half."},
     {"value-cache-dir", kString, "", "value-cache-dir", kBuilt, kKeelson,
      "Directory where the SQL backends keep a temporary, encrypted file of values "
      "that do not fit in memory. If empty, the SQLite file's directory or the data directory."},

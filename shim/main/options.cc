@@ -60,6 +60,7 @@ store::StoreOptions store_options(const Startup& startup, base::Random& random) 
   out.memory_limit_bytes = startup.memory.data;
   out.memory_refuse_bytes = startup.memory.start;
   out.value_cache_bytes = startup.memory.value_cache;
+  out.cache_with_index_bytes = startup.memory.cache_with_index;
   limit_buffers(startup, out);
   out.force_disable_auth = startup.flags().number("force-disable-auth");
   out.slow_apply = startup.flags().duration("warning-apply-duration");

@@ -17,7 +17,7 @@ namespace {
 // The rest is for buffers, connections and the doubled structures of a checkpoint.
 constexpr uint64_t kDataPercent = 70, kStartPercent = 90;
 // Beyond the cache, the kernel keeps values in its page cache, which it can give to others.
-constexpr uint64_t kDefaultCacheDivisor = 4, kMaxDefaultCacheBytes = uint64_t{256} << 20;
+constexpr uint64_t kDefaultCacheDivisor = 4, kMaxDefaultCacheBytes = uint64_t{320} << 20;
 
 absl::StatusOr<MemoryLimits> memory_limits(const config::Values& flags,
                                            const os::MemoryBound& memory) {
@@ -39,11 +39,13 @@ absl::StatusOr<MemoryLimits> memory_limits(const config::Values& flags,
         " bytes (--memory-limit-bytes): a full store could not restart; raise it");
   }
   uint64_t cache = std::min(flags.number("value-cache-bytes"), memory.bytes);
+  const uint64_t with_index = cache == 0 ? kMaxDefaultCacheBytes : 0;
   if (cache == 0) cache = std::min(limit / kDefaultCacheDivisor, kMaxDefaultCacheBytes);
   // The start limit stands for a container that the system does not report.
   const uint64_t process = std::min(memory.bytes, start / kStartPercent * 100);
   return MemoryLimits{static_cast<int64_t>(limit), static_cast<int64_t>(start),
-                      static_cast<int64_t>(cache), static_cast<int64_t>(process)};
+                      static_cast<int64_t>(cache), static_cast<int64_t>(process),
+                      static_cast<int64_t>(with_index)};
 }
 
 }  // namespace

@@ -21,10 +21,11 @@ using base::Runtime;
 
 // In bytes, after the defaults that depend on the machine. 0: no limit.
 struct MemoryLimits {
-  int64_t data = 0;         // NOSPACE above it
-  int64_t start = 0;        // a saved state that needs more is refused
-  int64_t value_cache = 0;  // of the values that can be evicted
-  int64_t process = 0;      // all of its memory
+  int64_t data = 0;              // NOSPACE above it
+  int64_t start = 0;             // a saved state that needs more is refused
+  int64_t value_cache = 0;       // of the values that can be evicted
+  int64_t process = 0;           // all of its memory
+  int64_t cache_with_index = 0;  // see engine::CacheOptions
 };
 
 // Changed only by the main thread, and only before the store is constructed.

@@ -20,6 +20,9 @@ struct CacheOptions {
   std::shared_ptr<backends::ValueStore> values;  // null: all values stay in memory
   int64_t memory_bytes = 0;                      // values are evicted to keep the state below this
   int64_t value_bytes = 0;                       // and to keep those that can be evicted below this
+  // They also yield to the index within this, down to half of it. The larger a store, the fewer of
+  // its reads a cache of a given size serves.
+  int64_t with_index_bytes = 0;
   std::shared_ptr<base::MemoryBudget> budget = nullptr;  // of responses; null: they are unlimited
   int64_t min_bytes = 0;  // of values that stay cached, whatever the responses need
   // A response up to this size needs no reservation, which keeps the lock off the common path.

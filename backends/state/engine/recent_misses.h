@@ -25,7 +25,7 @@ class RecentMisses {
   }
 
  private:
-  // About as many slots as the default cache holds objects of 4 KiB.
+  // Somewhat more slots than the default cache holds objects of 4 KiB.
   static constexpr int kSlotBits = 16;
 
   std::array<std::atomic<uint32_t>, size_t{1} << kSlotBits> slots_{};

@@ -71,6 +71,8 @@ int64_t ValueCache::excess(int64_t state_bytes) const {
   int64_t most = std::numeric_limits<int64_t>::min() / 2;
   if (options_.memory_bytes != 0) most = state_bytes - options_.memory_bytes;
   if (options_.value_bytes != 0) most = std::max(most, bytes_ - options_.value_bytes);
+  if (const int64_t both = options_.with_index_bytes; both != 0)
+    most = std::max(most, std::min(state_bytes - both, bytes_ - both / 2));
   if (options_.budget != nullptr) {
     most = std::max(most, std::min(state_bytes - options_.budget->max_state_bytes(),
                                    bytes_ - options_.min_bytes));

@@ -64,6 +64,7 @@ struct StoreOptions {
   int64_t value_cache_bytes = 0;
   // Values that wait for a checkpoint may exceed that limit by half of it, and at least by this.
   int64_t min_unsaved_bytes = int64_t{64} << 20;
+  int64_t cache_with_index_bytes = 0;  // see engine::CacheOptions
   // For large responses and deletes; null: they are unlimited.
   std::shared_ptr<base::MemoryBudget> memory_budget;
   int64_t unreserved_bytes = int64_t{32} << 10;  // smaller ones do not count as large

@@ -11,6 +11,7 @@ std::shared_ptr<engine::Engine> make_engine(const StoreOptions& options, backend
       .values = values,
       .memory_bytes = limit - limit / 5,
       .value_bytes = options.value_cache_bytes,
+      .with_index_bytes = options.cache_with_index_bytes,
       .budget = options.memory_budget,
       .min_bytes = options.min_cache_bytes(),
       .unreserved_bytes = options.unreserved_bytes,

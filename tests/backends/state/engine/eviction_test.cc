@@ -127,6 +127,23 @@ TEST_F(EvictionTest, RepeatedListsAndSnapshotsDisplaceNothing) {
   EXPECT_EQ(large.engine.range(range_of("k285", "l"), Evicted::kFail).error, Error::kNone);
 }
 
+TEST_F(EvictionTest, TheCacheYieldsUpToHalfOfItsSizeToTheIndex) {
+  constexpr int64_t kBoth = 1 << 20;
+  Driver growing{{.cache = {.values = values, .with_index_bytes = kBoth}}};
+  const auto grow_to = [&](Revision revision) {
+    while (growing.engine.revision() < revision)
+      growing.put("k" + std::to_string(growing.engine.revision()), value_of("v"));
+    values->store(*growing.engine.unpinned_checkpoint());
+    while (growing.engine.cache_slice()) {
+    }
+  };
+  grow_to(1000);
+  EXPECT_GT(growing.engine.cached_bytes(), kBoth * 6 / 10);
+  EXPECT_LE(growing.engine.resident_bytes(), kBoth);
+  grow_to(10'000);
+  EXPECT_NEAR(growing.engine.cached_bytes(), kBoth / 2.0, 2 * kValueBytes);
+}
+
 TEST_F(EvictionTest, ALongHistoryOfOneKeyIsEvicted) {
   for (int i = 0; i < 2000; ++i) driver.put("k", value_of("v"));
   store_and_evict();
