@@ -23,7 +23,8 @@ func kineSizes() sizes {
 }
 
 func kinePhases() []phase {
-	return []phase{{"list", runList}, {"watch", runWatch}, {"paced watch", runPacedWatch},
+	paced := phase{"paced watch", runPacedWatch} // three times, because one pause of the machine decides its p99
+	return []phase{{"list", runList}, {"watch", runWatch}, paced, paced, paced,
 		{"create", settledInAll(runCreate)}, {"update", settledInAll(runUpdate)}, {"get", runGet}}
 }
 
@@ -36,6 +37,7 @@ var kineGoals = []goal{
 	{"list", "list of 10,000: per second", rateOf, atLeast(20)},
 	{"paced watch", "event at one of 50 watchers, at 200 updates/s: p99 ms", func(s sample) float64 { return s.p99AfterResponse }, noGoal},
 	{"watch", "the same at each store's limit: p99 ms", p99Of, atMost(.1)},
+	{"watch", "events at that limit: per second", rateOf, noGoal},
 	{"paced watch", "watch delay at 200 updates/s: p50 ms", p50Of, noGoal},
 	{"paced watch", "watch delay at 200 updates/s: p99 ms", p99Of, atMost(.5)},
 	{"watch", "resident with 50 watchers: MiB", rssOf, atMost(1)},

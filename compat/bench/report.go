@@ -119,6 +119,9 @@ func (r results) originText() string {
 }
 
 func (t table) ratioCell(r row) string {
+	if t.behind(r) && strings.Contains(r.Figure, "at each store's limit") {
+		return r.ratioText() + " (under more load)"
+	}
 	if t.behind(r) {
 		return "**" + strings.TrimSpace(r.ratioText()+" (behind)") + "**"
 	}

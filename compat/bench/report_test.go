@@ -148,6 +148,10 @@ func TestOnlyAnotherStoreCanBeAhead(t *testing.T) {
 	if overhead.behind(newRow("create: CPU us", [][]float64{{10}, {12}}, noGoal)) {
 		t.Error("the cost of a feature is marked as behind")
 	}
+	atLimit := newRow("slowest put at each store's limit: ms", [][]float64{{10}, {20}}, noGoal)
+	if got := exampleTable().ratioCell(atLimit); got != "2.00 (under more load)" {
+		t.Errorf("at different loads: got %q", got)
+	}
 	if got := exampleTable().ratioCell(newRow("written: MiB", [][]float64{{0}, {3}}, noGoal)); got != "**(behind)**" {
 		t.Errorf("against a baseline of zero: got %q", got)
 	}
