@@ -70,6 +70,9 @@ class File {
   // Reserves [0, size) so that later writes change no metadata; the new bytes read as zero.
   virtual absl::Status allocate(uint64_t size) = 0;
   virtual absl::StatusOr<uint64_t> size() = 0;
+  // Whether a part of the file has no space on the disk, as after allocate() on a file system that
+  // cannot reserve any.
+  virtual bool lacks_space() { return false; }
   // From this offset on, the file has only holes and reserved space, which read as zeros. None if
   // the file system does not tell.
   virtual std::optional<uint64_t> data_end() { return std::nullopt; }

@@ -51,11 +51,14 @@ absl::StatusOr<std::string_view> SegmentReader::read(uint64_t offset, uint64_t b
   return window_;
 }
 
-// Records are read wherever they lead, so a file system that misreports a hole loses none.
+// Records are read wherever they lead. A file system that has reported one as a hole, as some
+// versions of ZFS did, is not trusted to tell what follows them either.
 absl::StatusOr<std::string_view> SegmentReader::frame_at(uint64_t offset) {
   KEELSON_ASSIGN_OR_RETURN(const std::string_view start, read(offset, kFrameHead));
   if (start.size() < kFrameHead) return start;
   const uint64_t bytes = frame_size(start);
+  const bool has_length = !is_all_zeros(start.substr(0, kFrameHead));
+  if (has_length && offset + bytes > data_end_) data_end_ = size_;
   const bool exceeds_file = bytes > size_ - offset;
   if (exceeds_file) return start;
   return read(offset, bytes);
@@ -80,8 +83,10 @@ absl::StatusOr<std::string_view> SegmentReader::rest(uint64_t offset) {
   decltype(rest_) all(static_cast<char*>(std::calloc(size + 1, 1)), &std::free);
   KEELSON_CHECK(all != nullptr, "out of memory for a segment of the write-ahead log");
   for (uint64_t at = offset; at < end;) {
-    KEELSON_ASSIGN_OR_RETURN(const std::string_view bytes, read(at, 1));
-    at += bytes.copy(all.get() + (at - offset), end - at);
+    KEELSON_ASSIGN_OR_RETURN(std::string_view bytes, read(at, 1));
+    bytes = bytes.substr(0, end - at);
+    if (!is_all_zeros(bytes)) std::memcpy(all.get() + (at - offset), bytes.data(), bytes.size());
+    at += bytes.size();
   }
   rest_ = std::move(all);
   window_ = {rest_.get(), size};

@@ -23,7 +23,7 @@ class SegmentReader {
   absl::StatusOr<std::string_view> frame_at(uint64_t offset);
   // The end of the last byte that is not zero, or `offset` if there is none behind that.
   absl::StatusOr<uint64_t> nonzero_end(uint64_t offset);
-  // Everything from `offset` on. The zeros at the end of the file take no memory.
+  // Everything from `offset` on. Long runs of zeros take no memory.
   absl::StatusOr<std::string_view> rest(uint64_t offset);
   // Writes the segment to `out`, without the zeros at its end.
   absl::Status copy_to(base::File& out);
@@ -36,7 +36,7 @@ class SegmentReader {
 
   const std::unique_ptr<base::File> file_;
   const uint64_t size_;
-  const uint64_t data_end_;
+  uint64_t data_end_;        // see File::data_end(); `size_` if that is unknown or has proved wrong
   std::string_view window_;  // into one of the two buffers
   uint64_t window_at_ = 0;
   std::string buffer_;

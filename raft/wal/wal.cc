@@ -35,6 +35,28 @@ absl::Status fill_zero(base::File& file, uint64_t begin, uint64_t end) {
   return absl::OkStatus();
 }
 
+// The remains of a torn write must never be read as records.
+absl::Status clear_remains(base::File& file, uint64_t begin, uint64_t end) {
+  std::string chunk;
+  for (uint64_t at = begin; at < end; at += kZeroChunk) {
+    KEELSON_RETURN_IF_ERROR(file.read_at(at, std::min(kZeroChunk, end - at), chunk));
+    if (chunk.find_first_not_of('\0') == std::string::npos) continue;
+    KEELSON_RETURN_IF_ERROR(fill_zero(file, at, at + chunk.size()));
+  }
+  return absl::OkStatus();
+}
+
+// Where a file system cannot reserve space, as ext3 and NFSv3, only zeros keep it for a full disk.
+// They are synced in pieces, since one large flush would stand in front of the log's own syncs.
+absl::Status occupy_space(base::File& file, uint64_t begin, uint64_t end) {
+  if (!file.lacks_space()) return absl::OkStatus();
+  for (uint64_t at = begin; at < end; at += ZeroAhead::kStepBytes) {
+    KEELSON_RETURN_IF_ERROR(fill_zero(file, at, std::min(end, at + ZeroAhead::kStepBytes)));
+    KEELSON_RETURN_IF_ERROR(file.sync_data());
+  }
+  return absl::OkStatus();
+}
+
 // Gives the last segment, whose records reach `end`, its full size. On a tight disk it gives back
 // most of its unused space instead, or a small volume would be full from the start.
 absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64_t end,
@@ -47,8 +69,9 @@ absl::Status fit_tail(base::FileSystem& files, const WalOptions& options, uint64
     return tail.truncate(size);
   }
   if (size >= options.segment_bytes) return absl::OkStatus();
-  size = options.segment_bytes;
-  return tail.allocate(size);
+  const uint64_t old_size = std::exchange(size, options.segment_bytes);
+  KEELSON_RETURN_IF_ERROR(tail.allocate(size));
+  return occupy_space(tail, old_size, size);
 }
 
 // A last segment that ends at its last record looks like a partial copy (Recovered::cut_off). A
@@ -62,12 +85,13 @@ absl::Status mark_end(base::File& tail, uint64_t end) {
 }
 
 // A new segment without its name, under etcd's lock. One that fails gives back what it got of the
-// disk: the old segment, which goes on, may need it.
+// disk: the old segment, which goes on, may need it. `may_take_long` allows occupy_space().
 absl::Status make_segment(base::FileSystem& files, const std::string& path, uint64_t bytes,
-                          std::unique_ptr<base::File>& out) {
+                          bool may_take_long, std::unique_ptr<base::File>& out) {
   KEELSON_ASSIGN_OR_RETURN(out, files.open(path, OpenMode::kCreate, 0600));
   absl::Status error = out->lock(base::LockKind::kOfd);
   if (error.ok()) error = out->allocate(bytes);
+  if (error.ok() && may_take_long) error = occupy_space(*out, 0, bytes);
   if (error.ok()) error = out->sync_all();
   if (!error.ok()) (void)files.remove(path);
   return error;
@@ -126,7 +150,7 @@ absl::Status Wal::create(base::FileSystem& files, const WalOptions& options,
   KEELSON_RETURN_IF_ERROR(files.make_dir(folder, 0700));
   KEELSON_RETURN_IF_ERROR(remove_beginnings(files, folder));
   std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(make_segment(files, building, options.segment_bytes, file));
+  KEELSON_RETURN_IF_ERROR(make_segment(files, building, options.segment_bytes, true, file));
   uint32_t crc = 0;
   std::string head, snapshot;
   append_crc_frame(head, 0);
@@ -170,9 +194,7 @@ absl::Status Wal::open(base::FileSystem& files, const WalOptions& options,
   wal->held_ = std::move(held);
   wal->oldest_ = wal->held_.front().name.first.value();
   base::File& tail = *wal->held_.back().file;
-  // The remains of a torn write must never be read as records. repair() may have cut them off.
-  if (!recovered.torn)
-    KEELSON_RETURN_IF_ERROR(fill_zero(tail, recovered.end, recovered.remains_end));
+  KEELSON_RETURN_IF_ERROR(clear_remains(tail, recovered.end, recovered.remains_end));
   KEELSON_ASSIGN_OR_RETURN(uint64_t size, tail.size());
   KEELSON_RETURN_IF_ERROR(fit_tail(files, options, recovered.end, tail, size));
   KEELSON_RETURN_IF_ERROR(mark_end(tail, recovered.end));
@@ -318,7 +340,7 @@ absl::Status Wal::cut() {
   return files_.sync_dir(options_.dir);
 }
 
-// The prepared spare, or else a new one.
+// The prepared spare, or else a new one: the log does not wait for zeros.
 absl::Status Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spare_path) {
   {
     std::lock_guard lock(side_mutex_);
@@ -329,7 +351,7 @@ absl::Status Wal::take_spare(std::unique_ptr<base::File>& file, std::string& spa
     }
   }
   spare_path = path("cut.tmp");  // not the name that prepare_spare() may be working on
-  return make_segment(files_, spare_path, segment_bytes(), file);
+  return make_segment(files_, spare_path, segment_bytes(), false, file);
 }
 
 absl::Status Wal::prepare_spare() {
@@ -341,7 +363,7 @@ absl::Status Wal::prepare_spare() {
   const std::string making = path(std::to_string(spare_count_ % 2) + ".tmp");
   const uint64_t size = segment_bytes();
   std::unique_ptr<base::File> file;
-  KEELSON_RETURN_IF_ERROR(make_segment(files_, making, size, file));
+  KEELSON_RETURN_IF_ERROR(make_segment(files_, making, size, true, file));
   std::lock_guard lock(side_mutex_);
   spare_ = std::move(file);
   spare_path_ = making;

@@ -131,6 +131,11 @@ class PosixFile : public base::File {
     if (::fstat(fd_, &info) != 0) return failed("fstat", path_);
     return static_cast<uint64_t>(info.st_size);
   }
+  bool lacks_space() override {
+    constexpr off_t kBlockBytes = 512;  // of st_blocks, on every file system
+    struct stat info {};
+    return ::fstat(fd_, &info) == 0 && info.st_blocks * kBlockBytes < info.st_size;
+  }
   std::optional<uint64_t> data_end() override {
     for (off_t end = 0;;) {
       const off_t data = ::lseek(fd_, end, SEEK_DATA);

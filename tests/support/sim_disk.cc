@@ -69,6 +69,7 @@ class SimFile : public base::File {
     if (stale()) return base::io_error(EIO, "stat " + path_);
     return node_->bytes.size();
   }
+  bool lacks_space() override { return disk_.cannot_reserve; }
   // A file has one name at most, and callers only look for a second one while it has the first.
   absl::StatusOr<uint64_t> names() override { return 0; }
   OtherHandles other_handles() override {

@@ -46,6 +46,8 @@ class SimDisk : public base::FileSystem {
   std::function<void(const std::string&)> on_remove;
   // As a network file system does. Set before the disk is used.
   bool hides_handles = false;
+  // Its files say that allocate() has given them no space. Set before the disk is used.
+  bool cannot_reserve = false;
 
   // The machine loses power and comes back: every open file is stale, locks are gone.
   void crash();

@@ -76,6 +76,17 @@ TEST_F(SegmentReaderTest, FindsRecordsInWhatIsReportedAsAHole) {
   EXPECT_EQ(scan(0), records_.size());
 }
 
+TEST_F(SegmentReaderTest, FindsRecordsBehindDamageInWhatIsReportedAsAHole) {
+  const std::string before = records_;
+  records_ += std::string(4096, '\0') + before;
+  auto file = std::make_unique<ObservedFile>();
+  file->bytes = records_;
+  file->reported_end = 0;
+  reader_ = SegmentReader::open(std::move(file)).value();
+  ASSERT_OK(reader_->frame_at(0).status());
+  EXPECT_GT(reader_->nonzero_end(before.size()).value(), 2 * before.size());
+}
+
 TEST_F(SegmentReaderTest, TheRestAndTheCopyHaveEveryByte) {
   records_ += std::string(8, '\0');
   scan(std::nullopt);

@@ -36,6 +36,22 @@ TEST(ZeroAhead, WritesNothingAtAStart) {
   EXPECT_EQ(ZeroAhead().on_sync(100), 0u);
 }
 
+TEST(ZeroAhead, AWholeSegmentIsFilledOnlyWhereSpaceCannotBeReserved) {
+  constexpr int kSteps = 20;
+  const auto syncs_of_two_segments = [](bool cannot_reserve) {
+    const WalOptions with = options(ZeroAhead::kStepBytes * kSteps);
+    tests::SimDisk disk(1);
+    disk.cannot_reserve = cannot_reserve;
+    int syncs = 0;
+    disk.on_sync = [&syncs] { ++syncs; };
+    EXPECT_OK(Wal::create(disk, with, "meta"));
+    EXPECT_OK(reopen(disk, with)->prepare_spare());
+    return syncs;
+  };
+  EXPECT_LT(syncs_of_two_segments(false), kSteps);
+  EXPECT_EQ(syncs_of_two_segments(true), syncs_of_two_segments(false) + 2 * kSteps);
+}
+
 TEST(ZeroAhead, LeavesTheRecordsAndTheSizeOfASegment) {
   const WalOptions with = options(ZeroAhead::kStepBytes * 5 / 2);
   tests::SimDisk disk(1);

@@ -56,6 +56,15 @@ TEST_F(PosixFileTest, TheDataEndAfterTheLastWriteEvenBehindAHole) {
   EXPECT_LT(file->data_end(), 16u << 20);
 }
 
+TEST_F(PosixFileTest, AHoleLacksSpace) {
+  const std::unique_ptr<base::File> file =
+      files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
+  ASSERT_TRUE(file->write_at(0, "first").ok());
+  EXPECT_FALSE(file->lacks_space());
+  ASSERT_TRUE(file->truncate(8 << 20).ok());
+  EXPECT_TRUE(file->lacks_space());
+}
+
 TEST_F(PosixFileTest, NoticesOtherHandlesAndMappings) {
   const std::unique_ptr<base::File> file =
       files_->open(path("a"), OpenMode::kCreateNew, 0600).value();
