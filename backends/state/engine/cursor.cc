@@ -97,8 +97,9 @@ model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicte
     size += encoded_size(*records[given++], columns_);
   }
   ValueLoader values(machine_->cache(), evicted, if_busy);
-  if (columns_ == Columns::kAll ? values.admit({records.data(), given})
-                                : values.reserve(static_cast<int64_t>(size))) {
+  if (columns_ == Columns::kAll
+          ? values.admit({records.data(), given}, /*is_page=*/given < records.size())
+          : values.reserve(static_cast<int64_t>(size))) {
     chunk.kvs.reserve(size);
     for (size_t i = 0; i < given; ++i) append(*records[i], columns_, values, chunk.kvs);
   }

@@ -173,7 +173,7 @@ Error evaluate(const Snapshot& state, const model::RangeRequest& request, ValueL
     out.more = true;
   }
   const bool admitted = out.columns == Columns::kAll
-                            ? values.admit(out.records)
+                            ? values.admit(out.records, out.more)
                             : values.reserve(static_cast<int64_t>(encoded_size(out)));
   if (!admitted) out.records.clear();
   return Error::kNone;

@@ -47,9 +47,9 @@ base::Reservation ValueLoader::take_memory() {
   return std::make_shared<const std::vector<base::Reservation>>(std::exchange(memory_, {}));
 }
 
-bool ValueLoader::admit(std::span<const model::Record* const> records) {
+bool ValueLoader::admit(std::span<const model::Record* const> records, bool is_page) {
   if (mode_ == Evicted::kOmit) return false;
-  const bool is_lookup = records.size() <= kMaxHotRecords;
+  const bool is_lookup = !is_page && records.size() <= kMaxHotRecords;
   reader_ = is_lookup ? ValueCache::Reader::kLookup : ValueCache::Reader::kScan;
   int64_t bytes = 0;
   bool evicted = false;

@@ -54,7 +54,8 @@ class ValueLoader {
   void lower_priority() { priority_ = base::MemoryBudget::Priority::kLow; }
   base::Reservation take_memory();
   // Announces and reserves the records whose values the response has. False as for reserve().
-  bool admit(std::span<const model::Record* const> records);
+  // `is_page`: they are a part of a longer list, and so of a scan however few they are.
+  bool admit(std::span<const model::Record* const> records, bool is_page = false);
   // Loads the values for a write that will need them. Its errors show in error().
   void preload(std::span<const model::Record* const> records);
   // Appends the record as a field with this tag, unless that fails.

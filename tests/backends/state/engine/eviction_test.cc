@@ -121,6 +121,9 @@ TEST_F(EvictionTest, RepeatedListsAndSnapshotsDisplaceNothing) {
   settle();
   for (int round = 0; round < 3; ++round) {
     ASSERT_EQ(large.engine.range(range_of("k", "l")).error, Error::kNone);
+    model::RangeRequest page = range_of("k", "l");
+    page.limit = 50;
+    ASSERT_EQ(large.engine.range(page).error, Error::kNone);
     large.engine.checkpoint()->rows(backends::Bucket::kKey, [](auto, auto) { return true; });
     settle();
   }
