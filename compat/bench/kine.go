@@ -28,6 +28,8 @@ func kinePhases() []phase {
 		{"create", settledInAll(runCreate)}, {"update", settledInAll(runUpdate)}, {"get", runGet}}
 }
 
+const rateAtLimit = "events at that limit: per second"
+
 var kineGoals = []goal{
 	{"create", "create: per second", rateOf, atLeast(5)},
 	{"create", "create: CPU us", cpuOf, atMost(.15)},
@@ -37,7 +39,7 @@ var kineGoals = []goal{
 	{"list", "list of 10,000: per second", rateOf, atLeast(20)},
 	{"paced watch", "event at one of 50 watchers, at 200 updates/s: p99 ms", func(s sample) float64 { return s.p99AfterResponse }, noGoal},
 	{"watch", "the same at each store's limit: p99 ms", p99Of, atMost(.1)},
-	{"watch", "events at that limit: per second", rateOf, noGoal},
+	{"watch", rateAtLimit, rateOf, noGoal},
 	{"paced watch", "watch delay at 200 updates/s: p50 ms", p50Of, noGoal},
 	{"paced watch", "watch delay at 200 updates/s: p99 ms", p99Of, atMost(.5)},
 	{"watch", "resident with 50 watchers: MiB", rssOf, atMost(1)},

@@ -9,6 +9,8 @@ import (
 	"keelson/compat/figures"
 )
 
+const restartWrites = "written during the restart: MiB"
+
 func largeStoreGoals() []goal {
 	// Without a limit, Keelson keeps as much of the store in memory as the machine has room for.
 	memory := noGoal
@@ -30,7 +32,7 @@ func largeStoreGoals() []goal {
 		{"compaction", "anonymous memory at its peak: MiB", peakOf, memory},
 		{"restart, cgroup", "working set after the restart: MiB", workingSet, noGoal},
 		{"random get, cgroup", "working set after the gets: MiB", workingSet, noGoal},
-		{"restart, device", "written during the restart: MiB", written, noGoal},
+		{"restart, device", restartWrites, written, noGoal},
 		{"load", "write: per second", rateOf, noGoal},
 		{"load", "write: CPU us", cpuOf, noGoal},
 		{"load", "write: p99 ms", p99Of, noGoal},
@@ -59,7 +61,9 @@ func largeStore() (bool, error) {
 		r.note("Keelson's memory limit was %s MiB.", figures.Number(float64(*memoryLimit)/(1<<20)))
 	}
 	title := fmt.Sprintf("%s objects of %s, each updated once; %s", count(r.size.stored), byteSize(r.shape.valueBytes), r.shape)
-	return r.table("large-store", title).publish()
+	t := r.table("large-store", title)
+	t.addLargest(restartWrites, "the most of those: MiB")
+	return t.publish()
 }
 
 func (r *runner) largeStoreRound(t *target) error {

@@ -118,8 +118,14 @@ func (r results) originText() string {
 		r.Version, r.Commit, r.Started.Format("2006-01-02"), r.Command, r.machine(), strings.Join(slices.Compact(rounds), ", "))
 }
 
+// underMoreLoad tells whether the next row gives the rates at which this one was measured, and Keelson's is higher.
+func (t table) underMoreLoad(r row) bool {
+	next := 1 + slices.IndexFunc(t.Rows, func(each row) bool { return each.Figure == r.Figure })
+	return next > 0 && next < len(t.Rows) && t.Rows[next].Figure == rateAtLimit && !t.behind(t.Rows[next])
+}
+
 func (t table) ratioCell(r row) string {
-	if t.behind(r) && strings.Contains(r.Figure, "at each store's limit") {
+	if t.behind(r) && t.underMoreLoad(r) {
 		return r.ratioText() + " (under more load)"
 	}
 	if t.behind(r) {

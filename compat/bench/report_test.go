@@ -148,9 +148,12 @@ func TestOnlyAnotherStoreCanBeAhead(t *testing.T) {
 	if overhead.behind(newRow("create: CPU us", [][]float64{{10}, {12}}, noGoal)) {
 		t.Error("the cost of a feature is marked as behind")
 	}
-	atLimit := newRow("slowest put at each store's limit: ms", [][]float64{{10}, {20}}, noGoal)
-	if got := exampleTable().ratioCell(atLimit); got != "2.00 (under more load)" {
-		t.Errorf("at different loads: got %q", got)
+	for rate, want := range map[float64]string{8000: "2.00 (under more load)", 500: "**2.00 (behind)**"} {
+		atLimit := table{Servers: []string{"kine", "keelson"}, Rows: []row{
+			newRow("event: p99 ms", [][]float64{{10}, {20}}, noGoal), newRow(rateAtLimit, [][]float64{{1000}, {rate}}, noGoal)}}
+		if got := atLimit.ratioCell(atLimit.Rows[0]); got != want {
+			t.Errorf("at %v events a second against 1000: got %q, want %q", rate, got, want)
+		}
 	}
 	if got := exampleTable().ratioCell(newRow("written: MiB", [][]float64{{0}, {3}}, noGoal)); got != "**(behind)**" {
 		t.Errorf("against a baseline of zero: got %q", got)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -140,6 +141,22 @@ func (r row) comparison() string {
 		return ratio + "\t\t\t"
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t", ratio, r.Goal, verdict(*r.Met))
+}
+
+// addLargest puts a row with the largest samples of a figure below that figure, if it was measured.
+func (t *table) addLargest(figure, name string) {
+	i := slices.IndexFunc(t.Rows, func(r row) bool { return r.Figure == figure })
+	if i < 0 {
+		return
+	}
+	largest := newRow(name, t.Rows[i].Rounds, noGoal)
+	for server, samples := range largest.Rounds {
+		largest.Values[server] = slices.Max(samples)
+	}
+	if largest.Ratio != nil {
+		largest.Ratio = new(largest.Values[1] / largest.Values[0])
+	}
+	t.Rows = slices.Insert(t.Rows, i+1, largest)
 }
 
 func (t table) met() bool {
