@@ -194,7 +194,7 @@ func putLoad(t *target, atLeast time.Duration, beside func(context.Context) erro
 
 func putUntil(ctx context.Context, t *target, caller int, stop <-chan struct{}) ([]time.Duration, error) {
 	var latencies []time.Duration
-	key := fmt.Sprintf("/registry/load/%d", caller)
+	key := loadKey(caller)
 	for {
 		select {
 		case <-stop:

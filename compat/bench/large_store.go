@@ -216,7 +216,7 @@ func recoverStore(t *target, _ sizes) (sample, error) {
 		return s, err
 	}
 	s.seconds = took.Seconds()
-	return s, t.connect()
+	return s, t.connect(connections)
 }
 
 func runRandomGet(t *target, size sizes) (sample, error) {

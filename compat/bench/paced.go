@@ -55,9 +55,11 @@ func (t *target) compactTo(revision int64) func(context.Context) error {
 	}
 }
 
-// putLoadKey writes one of a few keys that are apart from the stored objects.
+// loadKey is one of a few keys that are apart from the stored objects.
+func loadKey(caller int) string { return fmt.Sprintf("/registry/load/%d", caller) }
+
 func (t *target) putLoadKey(ctx context.Context, i int) error {
-	key := fmt.Sprintf("/registry/load/%d", i%callers)
+	key := loadKey(i % callers)
 	_, err := t.client(i).Put(ctx, key, t.valueFor(key))
 	return err
 }

@@ -124,13 +124,10 @@ func (r *runner) idleSideBySide(targets []*target) error {
 
 // openQuietWatches opens the connections and watches of an API server. They end with the target's other connections.
 func (t *target) openQuietWatches(ctx context.Context) error {
-	t.disconnect()
-	for i := range smallWatches {
-		client, err := t.members[i%len(t.members)].Client()
-		if err != nil {
-			return err
-		}
-		t.clients = append(t.clients, client)
+	if err := t.connect(smallWatches); err != nil {
+		return err
+	}
+	for i, client := range t.clients {
 		events := client.Watch(ctx, fmt.Sprintf("/registry/resource-%d/", i), clientv3.WithPrefix(), clientv3.WithPrevKV(),
 			clientv3.WithCreatedNotify())
 		if created := <-events; !created.Created {

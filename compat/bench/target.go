@@ -145,13 +145,13 @@ func openTarget(c contender, root string, s shape) (*target, error) {
 		return nil, err
 	}
 	t.server, t.members, t.lines = servers[0], servers, lines
-	return t, t.connect()
+	return t, t.connect(connections)
 }
 
-// connect spreads the connections over the members, as the API servers of a control plane are.
-func (t *target) connect() error {
+// connect spreads `n` connections over the members, as the API servers of a control plane are.
+func (t *target) connect(n int) error {
 	t.disconnect()
-	for i := range connections {
+	for i := range n {
 		client, err := t.members[i%len(t.members)].Client()
 		if err != nil {
 			return err
