@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "shim/transport/http1/http1_session.h"
 #include "shim/transport/http2/h2_session.h"
 
@@ -320,6 +321,8 @@ bool Connection::send_gathered() {
   while (protocol_ != nullptr && !blocked_ && phase_ != Phase::kTls) {
     Gather& gather = loop_.gather();
     gather.reset(tls_ != nullptr);
+    // Otherwise the last message stays in memory until this thread writes again.
+    const absl::Cleanup release = [&gather] { gather.reset(/*copy_all=*/false); };
     if (!protocol_->produce(gather)) ending_ = true;
     if (gather.empty()) break;
     const std::vector<iovec>* pieces = &gather.pieces();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "tests/shim/transport/test_server.h"
+#include "tests/support/eventually.h"
 
 namespace keelson::transport {
 namespace {
@@ -206,6 +207,19 @@ TEST(HttpStream, PatienceEnds) {
   std::static_pointer_cast<base::HttpAnswer>(end->sender)->set_patience({{}, milliseconds(50)});
   EXPECT_TRUE(end->wait_end());
   EXPECT_EQ(end->error, "write timed out");
+}
+
+TEST(HttpStream, ReleasesWhatItHasSent) {
+  auto server = plain_server();
+  RawClient client(server->port());
+  client.write(head_of("GET", "/stream/open") + "\r\n");
+  ASSERT_TRUE(client.read_until("\r\n\r\n").starts_with("HTTP/1.1 200"));
+  const auto bytes = std::make_shared<const std::string>(8192, 'x');
+  base::Payload payload;
+  payload.share(bytes);
+  server->streams().end()->sender->send(std::move(payload));
+  EXPECT_TRUE(client.read(chunk(*bytes).size()) == chunk(*bytes));
+  EXPECT_TRUE(tests::eventually([&] { return bytes.use_count() == 1; }));
 }
 
 TEST(HttpStream, AServerThatEndsEndsThem) {
