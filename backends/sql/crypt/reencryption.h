@@ -37,6 +37,7 @@ class Reencryption {
   bool needs_checkpoint(base::MonotonicTime now) const {
     return stage_ == Stage::kLog && now >= next_;
   }
+  bool under_way() const { return stage_ != Stage::kNone; }
   // Does one batch of work. Returns whether the next one can start at once.
   absl::StatusOr<bool> advance(Session& session, base::MonotonicTime now);
   // Tells `status` that maintenance failed, which holds up re-encryption until the next advance().

@@ -17,13 +17,12 @@ constexpr base::Duration kHeartbeatInterval = std::chrono::seconds(1);
 constexpr base::Duration kMaxHeartbeatDelay = std::chrono::seconds(2);
 constexpr base::Duration kHeartbeatCheckInterval = std::chrono::milliseconds(250);
 constexpr base::Duration kHeartbeatRetryDelay = std::chrono::seconds(2);
-
 // No other instance waits for the heartbeats in an exclusive database, and each costs a sync.
-absl::StatusOr<bool> has_recent_heartbeat(Session& session, int64_t instance) {
-  constexpr int64_t kRecentMilliseconds = 3000;
-  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> recent,
-                           read_instances(session, kRecentMilliseconds));
-  return std::ranges::find(recent, instance, &InstanceRow::id) != recent.end();
+constexpr base::Duration kExclusiveHeartbeatInterval = std::chrono::seconds(3);
+
+absl::StatusOr<bool> has_row(Session& session, int64_t instance) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> rows, read_instances(session));
+  return std::ranges::find(rows, instance, &InstanceRow::id) != rows.end();
 }
 
 }  // namespace
@@ -48,13 +47,14 @@ absl::Status Heartbeat::write_if_due(Session& session) {
     queue_.request({.verify = true});
     progress_.request_survey();
   }
-  if (env_.database.exclusive()) {
-    KEELSON_ASSIGN_OR_RETURN(const bool is_recent, has_recent_heartbeat(session, env_.instance));
-    if (is_recent) return absl::OkStatus();
+  if (now < skips_until_) {
+    KEELSON_ASSIGN_OR_RETURN(const bool is_registered, has_row(session, env_.instance));
+    if (is_registered) return absl::OkStatus();
   }
   const bool was_alone = !registry_.shared();
   KEELSON_RETURN_IF_ERROR(
       registry_.heartbeat(session, progress_.position().seq, progress_.server_process()));
+  if (env_.database.exclusive()) skips_until_ = now + kExclusiveHeartbeatInterval;
   // The log thread polls seldom while this instance is alone.
   if (was_alone && registry_.shared()) queue_.request({.read = true});
   return absl::OkStatus();

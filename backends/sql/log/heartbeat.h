@@ -47,6 +47,7 @@ class Heartbeat {
   ProposalQueue& queue_;
   InstanceRegistry& registry_;
   base::Mutex write_mutex_;  // held for a whole heartbeat
+  base::MonotonicTime skips_until_ ABSL_GUARDED_BY(write_mutex_);
   std::atomic<base::Duration> next_due_{base::Duration(0)};
   std::atomic<bool> maintenance_busy_{false};
 

@@ -132,9 +132,9 @@ absl::StatusOr<base::Duration> Maintenance::maintain(backends::LogListener& list
   }
   // Between the steps of a long job, writers get as much time as a step took.
   if (reclaiming || reencrypting) return std::min(env_.clock.now() - now, kRoundInterval);
-  const bool has_work = deps_.encryption.configured() || env_.database.out_of_space() ||
-                        checkpointer_.backing_off(now);
-  return env_.database.exclusive() && !has_work ? kExclusiveRoundInterval : kRoundInterval;
+  // Each of these jobs takes several rounds, and an operator waits for its end.
+  const bool is_within_job = deps_.reencryption.under_way() || env_.database.out_of_space();
+  return env_.database.exclusive() && !is_within_job ? kExclusiveRoundInterval : kRoundInterval;
 }
 
 void Maintenance::on_error(std::string_view task, const absl::Status& status) {

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "absl/cleanup/cleanup.h"
+#include "backends/sql/log/heartbeat.h"
+#include "backends/sql/tables/instance_table.h"
 #include "tests/backends/sql/checkpoint_fixture.h"
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/support/manual_clock.h"
@@ -152,6 +154,22 @@ TEST_F(Steps, TheLogOfOneProcessIsCutWithoutItsHeartbeat) {
     return error.ok() && rows == 0 && loaded_index() == driver_.index;
   }));
   log.maintenance.stop();
+}
+
+TEST_F(Steps, TheHeartbeatOfOneProcessIsWrittenSeldomAndIgnoresTheWallClock) {
+  ManualClock clock;
+  MaintainedLog log(machine_, clock, *file_);
+  sql::Heartbeat heartbeat(log.env, log.progress, log.queue, log.registry);
+  const auto is_written_after = [&](std::chrono::seconds time) {
+    // As after the wall clock has been set back by an hour.
+    EXPECT_OK(session_->execute("UPDATE instances SET heartbeat = heartbeat + 3600000"));
+    clock.advance(time);
+    EXPECT_OK(heartbeat.write_if_due(*session_));
+    return sql::read_instances(*session_).value().at(0).heartbeat_age > -60'000;
+  };
+  EXPECT_TRUE(is_written_after(std::chrono::seconds(0)));
+  EXPECT_FALSE(is_written_after(std::chrono::seconds(2)));
+  EXPECT_TRUE(is_written_after(std::chrono::seconds(1)));
 }
 
 // Keeps the maintenance thread waiting, as a lock on the table kv does.
