@@ -1,6 +1,7 @@
 #include "raft/wal/record.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "api/base/bytes.h"
 #include "api/base/digest.h"
@@ -131,11 +132,16 @@ FrameResult read_frame(std::string_view rest, Record& out, size_t& size) {
   if (rest.size() < kFrameHead) return FrameResult::kShort;
   const uint64_t field = base::load_le64(rest.data());
   if (field == 0) return FrameResult::kEnd;
-  const FrameLength length = decode_length(field);
-  if (length.record + length.padding > rest.size() - kFrameHead) return FrameResult::kShort;
-  size = kFrameHead + length.record + length.padding;
-  const std::string_view bytes = rest.substr(kFrameHead, length.record);
+  if (frame_size(rest) > rest.size()) return FrameResult::kShort;
+  size = frame_size(rest);
+  const std::string_view bytes = rest.substr(kFrameHead, decode_length(field).record);
   return decode_record(bytes, out) ? FrameResult::kRecord : FrameResult::kDamaged;
+}
+
+// Much faster than find_first_not_of(), and a copied segment may have 64 MB of zeros.
+bool is_all_zeros(std::string_view bytes) {
+  if (bytes.empty()) return true;
+  return bytes[0] == '\0' && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0;
 }
 
 bool has_zero_sector(std::string_view frame, uint64_t offset) {
@@ -143,7 +149,7 @@ bool has_zero_sector(std::string_view frame, uint64_t offset) {
   while (at < frame.size()) {
     const size_t sector = kSector - (offset + at) % kSector;
     const std::string_view piece = frame.substr(at, sector);
-    if (piece.find_first_not_of('\0') == std::string_view::npos) return true;
+    if (is_all_zeros(piece)) return true;
     at += piece.size();
   }
   return false;

@@ -66,6 +66,7 @@ uint64_t frame_size(std::string_view start);
 // frame with its padding (kRecord, kDamaged).
 FrameResult read_frame(std::string_view rest, Record& out, size_t& size);
 
+bool is_all_zeros(std::string_view bytes);
 // True if the frame, which lies at `offset` in its segment, has a sector of which every byte behind
 // the length field is zero: a torn write, by etcd's rule.
 bool has_zero_sector(std::string_view frame, uint64_t offset);

@@ -95,7 +95,7 @@ class Scanner {
       const uint64_t left = reader->size() - offset;
       const bool has_clean_end = out_.remains_end == offset && left >= kFrameHead;
       if (has_clean_end) break;
-      KEELSON_ASSIGN_OR_RETURN(const std::string_view rest, reader->rest(offset));
+      KEELSON_ASSIGN_OR_RETURN(const std::string_view rest, reader->rest(offset, out_.remains_end));
       Record record;
       size_t size = 0;
       const FrameResult result = read_frame(rest, record, size);

@@ -12,12 +12,6 @@ namespace keelson::wal {
 
 namespace {
 constexpr uint64_t kWindowBytes = uint64_t{256} << 10;
-
-// Much faster than find_last_not_of(), and a copied segment may have 64 MB of zeros.
-bool is_all_zeros(std::string_view bytes) {
-  if (bytes.empty()) return true;
-  return bytes[0] == '\0' && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0;
-}
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<SegmentReader>> SegmentReader::open(
@@ -75,10 +69,9 @@ absl::StatusOr<uint64_t> SegmentReader::nonzero_end(uint64_t offset) {
   return offset;
 }
 
-absl::StatusOr<std::string_view> SegmentReader::rest(uint64_t offset) {
+absl::StatusOr<std::string_view> SegmentReader::rest(uint64_t offset, uint64_t end) {
   const uint64_t size = size_ - offset;
   if (holds(offset, size)) return window_.substr(offset - window_at_);
-  KEELSON_ASSIGN_OR_RETURN(const uint64_t end, nonzero_end(offset));
   // The last record may end with zeros, so they cannot be left out. calloc() does not touch them.
   decltype(rest_) all(static_cast<char*>(std::calloc(size + 1, 1)), &std::free);
   KEELSON_CHECK(all != nullptr, "out of memory for a segment of the write-ahead log");

@@ -24,7 +24,8 @@ class SegmentReader {
   // The end of the last byte that is not zero, or `offset` if there is none behind that.
   absl::StatusOr<uint64_t> nonzero_end(uint64_t offset);
   // Everything from `offset` on. Long runs of zeros take no memory.
-  absl::StatusOr<std::string_view> rest(uint64_t offset);
+  // REQUIRES: `end` is nonzero_end(offset).
+  absl::StatusOr<std::string_view> rest(uint64_t offset, uint64_t end);
   // Writes the segment to `out`, without the zeros at its end.
   absl::Status copy_to(base::File& out);
 

@@ -40,7 +40,7 @@ absl::Status clear_remains(base::File& file, uint64_t begin, uint64_t end) {
   std::string chunk;
   for (uint64_t at = begin; at < end; at += kZeroChunk) {
     KEELSON_RETURN_IF_ERROR(file.read_at(at, std::min(kZeroChunk, end - at), chunk));
-    if (chunk.find_first_not_of('\0') == std::string::npos) continue;
+    if (is_all_zeros(chunk)) continue;
     KEELSON_RETURN_IF_ERROR(fill_zero(file, at, at + chunk.size()));
   }
   return absl::OkStatus();

@@ -92,7 +92,8 @@ TEST_F(SegmentReaderTest, TheRestAndTheCopyHaveEveryByte) {
   scan(std::nullopt);
   file_->bytes[kSegmentBytes / 2] = 'r';
   EXPECT_EQ(reader_->nonzero_end(0).value(), kSegmentBytes / 2 + 1);
-  EXPECT_TRUE(reader_->rest(80).value() == std::string_view(file_->bytes).substr(80));
+  EXPECT_TRUE(reader_->rest(80, kSegmentBytes / 2 + 1).value() ==
+              std::string_view(file_->bytes).substr(80));
   tests::MemoryFile copy;
   ASSERT_OK(reader_->copy_to(copy));
   EXPECT_TRUE(copy.bytes == file_->bytes.substr(0, kSegmentBytes / 2 + 1));
