@@ -96,10 +96,11 @@ model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicte
   while (given < std::min<size_t>(want, records.size()) && (given == 0 || size < max_bytes)) {
     size += encoded_size(*records[given++], columns_);
   }
+  const bool more = sorted_keys_.empty() ? records.size() > given
+                                         : returned_ + given < static_cast<uint64_t>(count_);
   ValueLoader values(machine_->cache(), evicted, if_busy);
-  if (columns_ == Columns::kAll
-          ? values.admit({records.data(), given}, /*is_page=*/given < records.size())
-          : values.reserve(static_cast<int64_t>(size))) {
+  if (columns_ == Columns::kAll ? values.admit({records.data(), given}, /*is_page=*/more)
+                                : values.reserve(static_cast<int64_t>(size))) {
     chunk.kvs.reserve(size);
     for (size_t i = 0; i < given; ++i) append(*records[i], columns_, values, chunk.kvs);
   }
@@ -109,8 +110,6 @@ model::RangeCursor::Chunk Cursor::read(size_t max_keys, size_t max_bytes, Evicte
   chunk.keys = given;
   left_ -= given;
   returned_ += given;
-  const bool more =
-      sorted_keys_.empty() ? records.size() > given : returned_ < static_cast<uint64_t>(count_);
   chunk.last = count_only_ || !more || left_ == 0;
   if (chunk.last) {
     chunk.revision = header_;
