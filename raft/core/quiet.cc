@@ -9,7 +9,9 @@ bool is_quiet_follower(const Raft& raft) {
   // Otherwise a tick repeats the acknowledgement.
   const bool is_saved =
       raft.saved_index() == raft.log().last().index && raft.saved_state().term == raft.term();
-  return is_saved && raft.election_elapsed() == 0 && raft.config().election_ticks > 2;
+  const bool has_just_heard_leader = raft.election_elapsed() == 0;
+  const bool two_ticks_start_no_election = raft.config().election_ticks > 2;
+  return is_saved && has_just_heard_leader && two_ticks_start_no_election;
 }
 
 bool is_quiet_leader(const Raft& raft) {

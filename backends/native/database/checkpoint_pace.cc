@@ -26,7 +26,10 @@ bool disk_is_tight(const PaceFacts& facts) {
   return facts.disk >= DiskLevel::kTight;
 }
 bool load_is_heavy(const PaceFacts& facts) {
-  return facts.early || facts.unsaved_bytes > kMaxPacedBytes;
+  return facts.heavy_load;
+}
+bool is_large(const PaceFacts& facts) {
+  return facts.unsaved_bytes > kMaxPacedBytes;
 }
 bool is_late(const PaceFacts& facts) {
   return facts.elapsed >= kMaxDoublings * kDoublingTime;
@@ -45,6 +48,8 @@ constexpr base::Case<PaceFacts, Speed> kPaceCases[] = {
     {"tight disk", {disk_is_tight}, Speed::kFull},
     // Under such a load, small pieces would cost more CPU time than they save in latency.
     {"heavy load", {load_is_heavy}, Speed::kFull},
+    // So much would not be written before the checkpoint is late.
+    {"large", {is_large}, Speed::kFull},
     // The pieces have grown to the size at which any file is synced.
     {"late", {is_late}, Speed::kFull},
     // Nothing waits for it.

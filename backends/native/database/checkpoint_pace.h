@@ -21,7 +21,7 @@ struct PaceFacts {
   bool serving = true;       // false during a start or a stop
   bool store_waits = false;  // for the memory of the values that this saves
   bool replacing = false;    // a rewrite or a defragmentation is under way or asked for
-  bool early = false;        // see CheckpointSchedule::is_under_heavy_load()
+  bool heavy_load = false;   // see CheckpointSchedule::is_under_heavy_load()
   DiskLevel disk = DiskLevel::kAmple;
   uint64_t unsaved_bytes = 0;     // of the WAL, since the last checkpoint
   base::Duration elapsed{0};      // since this checkpoint began

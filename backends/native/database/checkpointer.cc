@@ -212,14 +212,21 @@ Checkpointer::Task Checkpointer::choose_task() {
 // Neither a change of the keys nor the age of the file is signalled, so the worker always returns.
 base::Duration Checkpointer::idle_time() {
   if (requested_ || !serving_.empty()) return kAskAgain;
-  const bool rests = has_nothing_to_watch();
-  resting_ = rests;
-  const uint64_t wal_bytes = parts_.disk.wal_bytes();  // afterwards, or log_grew() could be missed
+  {
+    const base::Lock lock(mutex_);
+    if (!asked_.empty()) return kAskAgain;
+  }
+  return try_to_rest() ? kRestInterval : Planner::kInterval;
+}
+
+// A write that races with this is not missed: either log_grew() sees `resting_`, or this sees the
+// new bytes.
+bool Checkpointer::try_to_rest() {
+  resting_ = has_nothing_to_watch();
+  const uint64_t wal_bytes = parts_.disk.wal_bytes();
   const bool wal_grew = std::exchange(wal_bytes_seen_, wal_bytes) != wal_bytes;
   if (wal_grew) resting_ = false;
-  const base::Lock lock(mutex_);
-  if (!asked_.empty()) return kAskAgain;
-  return rests && !wal_grew ? kRestInterval : Planner::kInterval;
+  return resting_;
 }
 
 bool Checkpointer::has_nothing_to_watch() const {
@@ -284,7 +291,7 @@ std::optional<uint64_t> Checkpointer::piece_bytes(const CurrentStep& step) {
   PaceFacts facts;
   facts.store_waits = step.serves_request || requested_;
   facts.replacing = planner_.busy() || !serving_.empty();
-  facts.early = planner_.schedule().is_under_heavy_load();
+  facts.heavy_load = planner_.schedule().is_under_heavy_load();
   facts.disk = parts_.disk.level();
   facts.unsaved_bytes = parts_.disk.unsaved(parts_.database.saved_index());
   facts.elapsed = now() - step.planned.started;

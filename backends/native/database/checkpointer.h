@@ -100,6 +100,7 @@ class Checkpointer {
   Round begin_round();
   Task choose_task();
   base::Duration idle_time();
+  bool try_to_rest();
   bool has_nothing_to_watch() const;
   void measure_disk();
 

@@ -63,7 +63,7 @@ TEST(CheckpointPace, IsSlowUntilItIsUrgentOrLate) {
   EXPECT_EQ(pace({.elapsed = std::chrono::milliseconds(650)}).piece_bytes, 512u << 10);
   for (const PaceFacts& facts :
        {PaceFacts{.serving = false}, PaceFacts{.store_waits = true}, PaceFacts{.replacing = true},
-        PaceFacts{.early = true}, PaceFacts{.disk = DiskLevel::kTight},
+        PaceFacts{.heavy_load = true}, PaceFacts{.disk = DiskLevel::kTight},
         PaceFacts{.unsaved_bytes = 33 << 20}, PaceFacts{.elapsed = std::chrono::seconds(2)}}) {
     EXPECT_EQ(pace(facts).piece_bytes, std::nullopt) << pace(facts).name;
   }
