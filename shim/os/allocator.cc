@@ -13,7 +13,7 @@ const char* malloc_conf =
     "narenas:1,oversize_threshold:0,"
     // Return unused pages even when the server is idle, but not between two large responses or two
     // checkpoints, which would fault them in again.
-    "background_thread:true,dirty_decay_ms:5000,muzzy_decay_ms:0,"
+    "background_thread:true,dirty_decay_ms:10000,muzzy_decay_ms:0,"
     // Split a large free range rather than touch new pages.
     "lg_extent_max_active_fit:64,"
     // The kernel would fill returned pages again to form huge pages.

@@ -10,7 +10,9 @@
 namespace keelson::bbolt {
 
 namespace {
-constexpr size_t kBufferLimit = size_t{1} << 20;
+// Each checkpoint has a new buffer. The allocator finds one of this size among the pages that it
+// has kept, while one that grew to a megabyte took most page faults of a steady load.
+constexpr size_t kBufferLimit = size_t{128} << 10;
 
 std::string sum_text(const Layout& layout) {
   std::string out(kSumSize, '\0');
@@ -124,6 +126,7 @@ Child PageWriter::write(const PageBuilder& page) {
   if (!output_) return out;
   if (out.page != buffer_at_ + buffer_.size() / kPageSize) flush();
   if (buffer_.empty()) buffer_at_ = out.page;
+  if (buffer_.capacity() < kBufferLimit) buffer_.reserve(2 * kBufferLimit);
   const size_t start = buffer_.size();
   page.append_image(out.page, buffer_);
   buffer_.resize(start + out.pages * kPageSize);
