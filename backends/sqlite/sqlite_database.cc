@@ -54,9 +54,7 @@ absl::StatusOr<std::unique_ptr<sql::Session>> SqliteDatabase::connect(
   // Unlike OFF, NORMAL cannot corrupt the file.
   const std::string_view pragmas[] = {
       options_.unsafe_no_fsync ? "PRAGMA synchronous = NORMAL" : "PRAGMA synchronous = FULL",
-      "PRAGMA journal_size_limit = 16777216", "PRAGMA secure_delete = FAST",
-      // Rows are read once, and the system caches the file. A transaction still keeps 2 MiB.
-      "PRAGMA cache_size = -512", "PRAGMA cache_spill = 500"};
+      "PRAGMA journal_size_limit = 16777216", "PRAGMA secure_delete = FAST"};
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<sql::Session> session,
                            SqliteSession::open(file_.path(), shared(), {.statements = pragmas}));
   KEELSON_RETURN_IF_ERROR(
