@@ -23,7 +23,7 @@ class CheckpointSchedule {
   static constexpr base::Duration kMaxAge = std::chrono::seconds(2);
   static constexpr base::Duration kMaxRecordAge = std::chrono::seconds(30);
   static constexpr base::Duration kRetryDelay = std::chrono::seconds(5);
-  static constexpr base::Duration kHeavyLoadWindow = std::chrono::milliseconds(250);
+  static constexpr base::Duration kHeavyLoadWindow = std::chrono::milliseconds(125);
 
   struct Limits {
     uint64_t record_bytes = 0;               // of the WAL, after which a record is due

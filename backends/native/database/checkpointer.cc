@@ -22,7 +22,7 @@ constexpr base::Duration kStateTimeout = std::chrono::minutes(1);
 // A store without room for its newest values asks for a checkpoint after every write.
 constexpr base::Duration kRequestInterval = std::chrono::milliseconds(40);
 constexpr base::Duration kRestInterval = std::chrono::seconds(1);
-constexpr uint64_t kHeavyLoadBytes = uint64_t{4} << 20;
+constexpr uint64_t kHeavyLoadBytes = uint64_t{2} << 20;
 // How long a stop waits for the store to apply what is committed.
 constexpr base::Duration kApplyTimeout = std::chrono::seconds(5);
 

@@ -40,7 +40,7 @@ TEST(CheckpointSchedule, RecordsAtOnceAfterEnoughBytesOrEntries) {
 
 TEST(CheckpointSchedule, SavesEarlyOnlyUnderAHeavyLoad) {
   CheckpointSchedule::Limits limits = kLimits;
-  limits.heavy_load_bytes = 4 << 20;
+  limits.heavy_load_bytes = 2 << 20;
   // A small write comes first. A second later, the WAL has grown by `bytes` within that time.
   const auto due_after = [&](int milliseconds, uint64_t bytes) {
     CheckpointSchedule schedule(limits, 7);
@@ -51,8 +51,8 @@ TEST(CheckpointSchedule, SavesEarlyOnlyUnderAHeavyLoad) {
     EXPECT_EQ(schedule.is_under_heavy_load(), due == Due::kSave);
     return due;
   };
-  EXPECT_EQ(due_after(200, 4 << 20), Due::kSave);
-  EXPECT_EQ(due_after(10, 3 << 20), Due::kNothing);
+  EXPECT_EQ(due_after(100, 2 << 20), Due::kSave);
+  EXPECT_EQ(due_after(10, 1 << 20), Due::kNothing);
   EXPECT_EQ(due_after(900, 14 << 20), Due::kNothing);
   EXPECT_EQ(due_after(900, 15 << 20), Due::kSave);
 }
