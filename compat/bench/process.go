@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -57,6 +58,18 @@ func mappedMiB(pid int, directory string) (float64, error) {
 		sum += resident
 	}
 	return sum, nil
+}
+
+// readToLoadMiB is how much a program reads to print its version: mainly the headers of its shared libraries. Like the
+// program itself, they are no part of a store.
+func readToLoadMiB(program string) (float64, error) {
+	// The shell's counters include those of a child that has ended.
+	text, err := exec.Command("sh", "-c", `"$0" --version >/dev/null && cat /proc/$$/io`, program).Output()
+	if err != nil {
+		return 0, fmt.Errorf("%s --version: %w", program, err)
+	}
+	bytes, err := namedNumber(string(text), "rchar")
+	return bytes / (1 << 20), err
 }
 
 func statusMiB(status, name string) (float64, error) {

@@ -31,7 +31,7 @@ func idleGoals(cpu bound) []goal {
 var restartGoals = []goal{
 	{restartPhase, "restart: CPU ms", func(s sample) float64 { return 1e3 * s.cpu }, atMost(1)},
 	{restartPhase, "restart: peak resident memory: MiB", func(s sample) float64 { return s.peakResident }, atMost(1)},
-	// In tenths, because about one of them is the headers of libraries and the system's configuration.
+	// In tenths, because it also counts requests and the system's configuration.
 	{restartPhase, "restart: read or mapped: MiB", func(s sample) float64 { return math.Round(10*s.read) / 10 }, noGoal},
 }
 
@@ -158,7 +158,11 @@ func smallRestart(t *target, _ sizes) (sample, error) {
 	if err != nil {
 		return s, err
 	}
-	s.read += mapped
+	toLoad, err := readToLoadMiB(t.server.Binary)
+	if err != nil {
+		return s, err
+	}
+	s.read += mapped - toLoad
 	s.peakResident, err = peakResidentMiB(t.server.Pid())
 	return s, err
 }

@@ -25,7 +25,7 @@ var steadyGoals = []goal{
 func steady() (bool, error) {
 	r := newRunner(scaleContenders(), nil, steadyGoals)
 	r.shape = productionShape()
-	r.heed(sizes{rounds: 1}, sizes{rounds: 1})
+	r.heed(sizes{rounds: 3}, sizes{rounds: 1})
 	r.size.stored = choose(*objects, 20_000, 1_000)
 	if err := r.oneAtATime(r.steadyRound); err != nil {
 		return false, err
