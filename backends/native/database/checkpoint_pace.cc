@@ -48,7 +48,7 @@ constexpr base::Case<PaceFacts, Speed> kPaceCases[] = {
     {"tight disk", {disk_is_tight}, Speed::kFull},
     // Under such a load, small pieces would cost more CPU time than they save in latency.
     {"heavy load", {load_is_heavy}, Speed::kFull},
-    // So much would not be written before the checkpoint is late.
+    // Likewise for a large backlog, however slowly it has built up.
     {"large", {is_large}, Speed::kFull},
     // The pieces have grown to the size at which any file is synced.
     {"late", {is_late}, Speed::kFull},

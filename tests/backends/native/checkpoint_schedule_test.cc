@@ -52,7 +52,7 @@ TEST(CheckpointSchedule, SavesEarlyOnlyUnderAHeavyLoad) {
     return due;
   };
   EXPECT_EQ(due_after(100, 2 << 20), Due::kSave);
-  EXPECT_EQ(due_after(10, 1 << 20), Due::kNothing);
+  EXPECT_EQ(due_after(10, 1536 << 10), Due::kNothing);
   EXPECT_EQ(due_after(900, 14 << 20), Due::kNothing);
   EXPECT_EQ(due_after(900, 15 << 20), Due::kSave);
 }
