@@ -45,8 +45,8 @@ var (
 	runNames = flag.String("run", "", "comma-separated runs (default headline,single; with -only, single)")
 	short    = flag.Bool("short", false, "small sizes and one round, to see that it works")
 	rounds   = flag.Int("rounds", 0,
-		"rounds of every phase (default 5; 3 for headline, tenants, ordinary and -kine; 1 for steady, small, large-store, growth, cluster and disks, and with "+
-			"-short; -run all has 3 for headline, single, tenants and ordinary, 9 for the cost of features, and otherwise 1)")
+		"rounds of every phase (default 5; 3 for headline, steady, tenants, ordinary and -kine; 1 for small, large-store, growth, cluster and disks, and with "+
+			"-short; -run all has 3 for headline, steady, single, tenants and ordinary, 9 for the cost of features, and otherwise 1)")
 	only = flag.String("only", "",
 		"regular expression: phases of single, headline or -members to run; creates of other phases run as needed")
 	folder = flag.String("dir", "", "where the data folders go (default: the temporary folder); a real disk")
