@@ -30,6 +30,9 @@ add_dependencies(flag_reference manual)
 add_custom_target(installed DEPENDS keelson manual)  # all that `cmake --install` needs
 
 install(TARGETS keelson RUNTIME DESTINATION bin)
+# A crash report needs the names of the functions, which a full strip would remove.
+install(CODE "execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/bin/keelson\"
+                              COMMAND_ERROR_IS_FATAL ANY)")
 install(FILES ${texts}/keelson.1.gz DESTINATION share/man/man1)
 install(FILES ${texts}/keelson DESTINATION share/bash-completion/completions)
 install(FILES ${texts}/keelson.fish DESTINATION share/fish/vendor_completions.d)

@@ -25,7 +25,6 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA)
 foreach(name conffiles templates config postinst prerm postrm)
   list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${name})
 endforeach()
-set(CPACK_STRIP_FILES ON)
 set(CPACK_SET_DESTDIR ON)  # so that the prefix is the one that the files will have
 set(CPACK_INSTALL_PREFIX /usr)
 include(CPack)

@@ -23,6 +23,7 @@
 #include "shim/main/process_metrics.h"
 #include "shim/main/serve.h"
 #include "shim/os/allocator.h"
+#include "shim/os/crash_report.h"
 #include "shim/os/errno_text.h"
 #include "shim/os/logger.h"
 #include "shim/os/notify.h"
@@ -236,6 +237,10 @@ int start(int argc, char** argv) {
 }  // namespace keelson::main
 
 int main(int argc, char** argv) {
+#if !defined(KEELSON_ASAN) && !defined(KEELSON_TSAN)  // a sanitizer's own report says more
+  const keelson::os::SignalStack signal_stack;
+  keelson::os::report_crashes(keelson::base::kKeelsonVersion, keelson::base::kKeelsonCommit);
+#endif
   // Protobuf would write a plain-text line into the log for every malformed request.
   google::protobuf::SetLogHandler(nullptr);
   const std::optional<int> code = keelson::cli::run_subcommand({argv + 1, argv + argc});

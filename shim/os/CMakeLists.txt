@@ -1,4 +1,4 @@
-keelson_module(shim_os DEPS api_base LIBS Threads::Threads OpenSSL::Crypto)
+keelson_module(shim_os DEPS api_base LIBS Threads::Threads OpenSSL::Crypto absl::symbolize)
 
 # Sanitizers and libFuzzer need their own allocator.
 if(NOT KEELSON_SANITIZE AND NOT KEELSON_FUZZ)

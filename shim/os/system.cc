@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "api/base/check.h"
+#include "shim/os/crash_report.h"
 
 namespace keelson::os {
 
@@ -88,6 +89,7 @@ std::unique_ptr<base::Thread> SystemThreads::start(std::string name, std::functi
   KEELSON_CHECK(name.size() <= 15, "the kernel keeps 15 bytes of a thread's name");
   std::thread thread([name = std::move(name), body = std::move(body)] {
     pthread_setname_np(pthread_self(), name.c_str());
+    const SignalStack signal_stack;
     body();
   });
   return std::make_unique<SystemThread>(std::move(thread));
