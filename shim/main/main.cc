@@ -241,6 +241,7 @@ int main(int argc, char** argv) {
   const keelson::os::SignalStack signal_stack;
   keelson::os::report_crashes(keelson::base::kKeelsonVersion, keelson::base::kKeelsonCommit);
 #endif
+  keelson::os::start_allocator_thread();
   // Protobuf would write a plain-text line into the log for every malformed request.
   google::protobuf::SetLogHandler(nullptr);
   const std::optional<int> code = keelson::cli::run_subcommand({argv + 1, argv + argc});

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
+#include <cstring>
 
 #ifdef KEELSON_JEMALLOC
 #include <jemalloc/jemalloc.h>
@@ -11,9 +13,9 @@ const char* malloc_conf =
     // Several threads allocate records, and arenas do not share free memory. Thread caches keep
     // most allocations away from the arena's locks.
     "narenas:1,oversize_threshold:0,"
-    // Return unused pages even when the server is idle, but not between two large responses or two
-    // checkpoints, which would fault them in again.
-    "background_thread:true,dirty_decay_ms:10000,muzzy_decay_ms:0,"
+    // Return unused pages, but not between two large responses or two checkpoints, which would
+    // fault them in again.
+    "dirty_decay_ms:10000,muzzy_decay_ms:0,"
     // Split a large free range rather than touch new pages.
     "lg_extent_max_active_fit:64,"
     // The kernel would fill returned pages again to form huge pages.
@@ -62,6 +64,15 @@ class ProcessHeap final : public base::Heap {
 };
 
 }  // namespace
+
+// Not by malloc_conf. In a static program, jemalloc starts before the C library knows that stacks
+// need not be executable. The thread would get one that is, or fail under MemoryDenyWriteExecute.
+void start_allocator_thread() {
+  const char* overrides = std::getenv("MALLOC_CONF");
+  if (overrides != nullptr && std::strstr(overrides, "background_thread:") != nullptr) return;
+  bool enabled = true;
+  control("background_thread", nullptr, 0, &enabled, sizeof enabled);
+}
 
 void tune_allocator() {
   // Arena 0 exists before oversize_threshold is applied, and would return every free range of

@@ -9,6 +9,10 @@
 
 namespace keelson::os {
 
+// Starts the thread that returns unused pages while the process is idle, unless MALLOC_CONF decides
+// that. Call it once, from main().
+void start_allocator_thread();
+
 // Applies the settings that jemalloc takes only at run time. Call it once at start.
 void tune_allocator();
 
