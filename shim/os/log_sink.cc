@@ -151,7 +151,7 @@ class FileSink : public LogSink {
 
 class JournalSink : public LogSink {
  public:
-  explicit JournalSink(int fd) : fd_(fd) {}
+  JournalSink(int fd, std::string_view identifier) : fd_(fd), identifier_(identifier) {}
   ~JournalSink() override { close(fd_); }
 
   void write(base::LogLevel level, std::string_view line) override {
@@ -159,12 +159,14 @@ class JournalSink : public LogSink {
     while (!line.empty() && line.back() == '\n') line.remove_suffix(1);
     std::string datagram = "PRIORITY=";
     datagram.append(kPriorities[static_cast<int>(level)]);
-    datagram.append("\nSYSLOG_IDENTIFIER=keelson\nMESSAGE=").append(line).append("\n");
+    datagram.append("\nSYSLOG_IDENTIFIER=").append(identifier_);
+    datagram.append("\nMESSAGE=").append(line).append("\n");
     send(fd_, datagram.data(), datagram.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
 
  private:
   const int fd_;
+  const std::string identifier_;
 };
 
 }  // namespace
@@ -181,7 +183,8 @@ std::string make_file_sink(const std::string& path, const RotationOptions& rotat
   return error;
 }
 
-std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<LogSink>& out) {
+std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<LogSink>& out,
+                              std::string_view identifier) {
   sockaddr_un to{};
   to.sun_family = AF_UNIX;
   if (socket_path.size() >= sizeof to.sun_path) return "socket path too long";
@@ -192,7 +195,7 @@ std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<Lo
     if (fd >= 0) close(fd);
     return "can't find journal (dial unixgram " + socket_path + ": connect: " + error + ")";
   }
-  out = std::make_unique<JournalSink>(fd);
+  out = std::make_unique<JournalSink>(fd, identifier);
   return "";
 }
 

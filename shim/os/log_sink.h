@@ -37,8 +37,10 @@ struct RotationOptions {
 std::string make_file_sink(const std::string& path, const RotationOptions& rotation,
                            const base::Clock& clock, std::unique_ptr<LogSink>& out);
 
-// Sends each line as one entry to the journal's socket, with its priority.
-std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<LogSink>& out);
+// Sends each line as one entry to the journal's socket, with its priority. `journalctl -t` selects
+// entries by the `identifier`.
+std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<LogSink>& out,
+                              std::string_view identifier = "keelson");
 inline constexpr char kJournalSocket[] = "/run/systemd/journal/socket";
 
 }  // namespace keelson::os

@@ -1,5 +1,6 @@
 #include "shim/os/logger.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #include <array>
@@ -124,7 +125,8 @@ std::string make_logger(const LogOptions& options, const base::Clock& clock,
     } else if (output == "stdout") {
       sink = make_stream_sink(STDOUT_FILENO);
     } else if (output == "systemd/journal") {
-      error = make_journal_sink(kJournalSocket, sink);
+      // The name under which the program was started, as in etcd.
+      error = make_journal_sink(kJournalSocket, sink, program_invocation_short_name);
       if (!error.empty()) return error;
     } else {
       error = make_file_sink(output, options.rotation, clock, sink);
