@@ -58,11 +58,19 @@ bool is_grpc_session(const SSL* ssl) {
   return found;
 }
 
+// The first list that OpenSSL accepts is offered.
+constexpr const char* kKeyExchanges[] = {
+    "DEFAULT",                        // since OpenSSL 3.5, where it begins with X25519MLKEM768
+    "P-256:X25519:P-384:P-521:X448",  // before that
+    "P-256:P-384:P-521",              // a FIPS provider may have no others
+};
+
 // gRPC offers only P-256 and AES-GCM, which on TLS 1.2 also rules out P-384 certificates on either
 // side, and it does not expose its sessions.
 void offer_default_algorithms(SSL* ssl) {
-  if (SSL_set1_groups_list(ssl, "P-256:X25519:P-384:P-521:X448") != 1)
-    SSL_set1_groups_list(ssl, "P-256:P-384:P-521");  // a FIPS provider may have no others
+  for (const char* groups : kKeyExchanges) {
+    if (SSL_set1_groups_list(ssl, groups) == 1) break;
+  }
   const Owned<SSL_CTX> defaults(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);  // by openssl.cnf
   const STACK_OF(SSL_CIPHER)* suites = SSL_CTX_get_ciphers(defaults.get());
   std::string names;
