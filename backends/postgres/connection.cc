@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "api/base/bytes.h"
 #include "api/base/check.h"
@@ -87,6 +88,9 @@ absl::Status Connection::lost() const {
             "the connection"};
   }
   std::string text = one_line(PQerrorMessage(handle_.get()));
+  if (absl::StrContains(text, "GSSAPI authentication not supported")) {  // as in the static server
+    text += "; this keelson has no Kerberos: use another login method, the package or the image";
+  }
   if (!last_words_.empty()) text = text.empty() ? last_words_ : last_words_ + "; " + text;
   return {sql::kConnectionLost, text.empty() ? "the connection is broken" : text};
 }

@@ -7,12 +7,10 @@ target_link_libraries(keelson_lab_static PRIVATE shim_lab)
 
 set(libraries ${CMAKE_BINARY_DIR}/static-libraries)
 foreach(server keelson_static keelson_lab_static)
-  target_link_libraries(${server} PRIVATE PkgConfig::libmariadb)
-  foreach(function dlopen dlerror X509_get_default_cert_file X509_get_default_cert_dir SSL_set_connect_state
-                   mysql_client_find_plugin)
+  foreach(function dlopen dlerror X509_get_default_cert_file X509_get_default_cert_dir SSL_set_connect_state)
     target_link_options(${server} PRIVATE LINKER:--wrap=${function})
   endforeach()
   set_target_properties(${server} PROPERTIES EXCLUDE_FROM_ALL ON RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
                         CXX_LINKER_LAUNCHER "${CMAKE_SOURCE_DIR}/deploy/archive/link;${libraries};${server}"
-                        LINK_DEPENDS ${libraries}/usr/local/lib/libcurl.a)
+                        LINK_DEPENDS ${libraries}/usr/local/lib/libmariadb.a)
 endforeach()

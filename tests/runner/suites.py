@@ -70,6 +70,7 @@ def _only(tests: str) -> str:
 ETCD_CLI = ("etcd", "etcdctl", "etcdutl")
 VENV = ("python3-venv",)  # for moto, Patroni and ruff
 PACKAGING = ("dpkg-dev", "file", "mmdebstrap", "umoci")
+ARCHIVING = (*PACKAGING, "make", "bison", "flex")  # the latter for libpq
 DURABLE_BACKENDS = "Native|SQLite|Postgres|MySQL"  # the tests of compat/conformance
 BACKENDS = "Memory|" + DURABLE_BACKENDS
 ARM64_PROGRAMS = ("api_base_test", "engine_test", "raft_wal_test")
@@ -135,7 +136,7 @@ SUITES = [
     Suite("watchmem", 10),
     Suite("released", 70, packages=("xz-utils",)),
     Suite("package", 110, ("etcd",), packages=PACKAGING, selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
-    Suite("archive", 90, ("etcd-3.6", "etcdctl"), packages=(*PACKAGING, *VENV, "qemu-user"), targets=(), archive="release",
+    Suite("archive", 90, ("etcd-3.6", "etcdctl"), packages=(*ARCHIVING, *VENV, "procps", "qemu-user"), targets=(), archive="release",
           parallel=4, selections=(Selection("archive/...", "-skip=^TestArm64$"), Selection("conformance", _only("Archive")))),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
     Suite("localkube", 10, ("etcdutl",), packages=("procps",), targets=("installed", "keelson-lab")),
@@ -166,7 +167,7 @@ SUITES = [
         Selection("kill", _only("SQL") + "/mysql"))),
     # Builds the previous release first.
     Suite("upgrade", 600, timeout=3600, prove_only=True),
-    Suite("arm64", 900, kind="arm64", packages=PACKAGING, prove={}, prove_only=True, archive="arm64",
+    Suite("arm64", 900, kind="arm64", packages=ARCHIVING, prove={}, prove_only=True, archive="arm64",
           command=("-R", f"^({'|'.join(ARM64_PROGRAMS)}|.*_purity)$"), selections=(
         Selection("conformance", _only(BACKENDS), arm64=True),
         Selection("packaging", _only("Arm64")),

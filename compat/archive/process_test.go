@@ -1,0 +1,97 @@
+// What differs between a static and a dynamic process, and what an operator sees of it.
+
+package archive
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"keelson/compat/harness"
+)
+
+// startInstalled runs the archive's server under one of its names.
+func startInstalled(t *testing.T, name string, options harness.Options) *harness.Server {
+	options.Kind, options.Binary = harness.Native, filepath.Join(Unpack(t, runtime.GOARCH), name)
+	return harness.Start(t, options)
+}
+
+// The allocator's thread got an executable stack. The unit forbids that, so freed memory was never returned under it.
+func TestNoMemoryIsWritableAndExecutable(t *testing.T) {
+	t.Parallel()
+	process := fmt.Sprint("/proc/", startInstalled(t, "etcd", harness.Options{}).Pid())
+	if maps := string(harness.MustValue(os.ReadFile(process + "/maps"))(t)); strings.Contains(maps, " rwx") {
+		t.Errorf("the server has\n%s", maps)
+	}
+	if threads := harness.Execute(t, "ps", "-L", "-o", "comm", filepath.Base(process)); !strings.Contains(threads, "jemalloc_bg_thd") {
+		t.Errorf("the allocator has no thread among\n%s", threads)
+	}
+}
+
+// libcurl was built to use select(), which cannot wait for a descriptor above 1023.
+func TestS3WithHighDescriptors(t *testing.T) {
+	t.Parallel()
+	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
+	}))
+	defer s3.Close()
+	const script = `ulimit -n 2048; for fd in {3..1100}; do eval "exec $fd</dev/null"; done; env "$@" 2>&1 || true`
+	command := append([]string{"bash", "-ec", script, "bash"}, (&harness.S3{}).Env()...)
+	out := harness.Execute(t, append(command, filepath.Join(Unpack(t, runtime.GOARCH), "keelson"), "backup", "list",
+		"--backup-url=s3://backups/?endpoint="+s3.URL)...)
+	if !strings.Contains(out, "found no backups") {
+		t.Errorf("it prints %s", out)
+	}
+}
+
+// TestACrashCanBeRead follows docs/operating/crashes.md.
+func TestACrashCanBeRead(t *testing.T) {
+	t.Parallel()
+	server := startInstalled(t, "etcd", harness.Options{Before: []string{"prlimit", "--core=0"}})
+	harness.MustValue(harness.Connect(t, server).Put(t.Context(), "secret key", "secret value"))(t)
+	harness.Must(t, syscall.Tgkill(server.Pid(), server.Pid(), syscall.SIGSEGV))
+	<-server.Exited()
+	report := server.Log()
+	server.Kill()
+	expected := regexp.MustCompile(`(?s)\nkeelson \S+ \(commit \S+\) crashed with SIGSEGV in thread etcd\n.* keelson::main::`)
+	if !expected.MatchString(report) || strings.Contains(report, "secret") {
+		t.Fatalf("the log is\n%s", report)
+	}
+
+	release := strings.TrimSuffix(File(t, runtime.GOARCH), ".tar.gz")
+	places := strings.NewReplacer("keelson-VERSION-linux-amd64", release, "crash.txt", harness.TempFile(t, "crash.txt", report))
+	script := places.Replace(harness.DocumentedCommands(t, "crashes.md", "Files and lines")[0])
+	if lines := harness.Execute(t, "bash", "-eo", "pipefail", "-c", script); !regexp.MustCompile(`shim/main/main\.cc:[1-9]`).MatchString(lines) {
+		t.Errorf("%s prints\n%s", script, lines)
+	}
+}
+
+func TestTheJournalHasTheNameOfTheProgram(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"etcd", "keelson"} {
+		socket := filepath.Join(harness.MustValue(os.MkdirTemp("", "journal"))(t), "socket") // its path must be short
+		defer os.RemoveAll(filepath.Dir(socket))
+		journal := harness.MustValue(net.ListenPacket("unixgram", socket))(t)
+		defer journal.Close()
+		const script = `mount -t tmpfs tmpfs /run; mkdir -p /run/systemd/journal; ln -s "$0" /run/systemd/journal/socket; exec "$@"`
+		startInstalled(t, name, harness.Options{Before: []string{"unshare", "--mount", "sh", "-ec", script, socket},
+			Env: []string{"ETCD_LOG_OUTPUTS=stderr,systemd/journal"}})
+
+		entry := make([]byte, 1<<16)
+		harness.Must(t, journal.SetReadDeadline(time.Now().Add(harness.Timeout)))
+		size, _, err := journal.ReadFrom(entry)
+		harness.Must(t, err)
+		if !strings.Contains(string(entry[:size]), "\nSYSLOG_IDENTIFIER="+name+"\n") {
+			t.Errorf("as %s, it sends %s", name, entry[:size])
+		}
+	}
+}
