@@ -26,7 +26,7 @@ AuthEvidence auth_evidence(std::string_view command);
 
 inline constexpr char kAmbiguousWrites[] =
     "authentication is enabled and the WAL holds writes without a user, but etcd or etcdutl has "
-    "changed this file, so it does not show whether they were acknowledged. If Keelson 90ca7ac "
+    "changed this file, so it does not show whether they were acknowledged. If Keelson 0.2.0 "
     "served them, copy the directory with `keelson migrate` of that release. If etcd rejected "
     "them, start etcd on the directory and stop it cleanly. In a cluster, replace this member";
 
