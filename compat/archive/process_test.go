@@ -95,3 +95,16 @@ func TestTheJournalHasTheNameOfTheProgram(t *testing.T) {
 		}
 	}
 }
+
+// systemd 239 does not know clone3, and so answers it with the unit's error. After EPERM, no thread could start.
+func TestTheUnitOnAnOldSystemd(t *testing.T) {
+	t.Parallel()
+	unit := harness.MustValue(os.ReadFile(filepath.Join(Unpack(t, runtime.GOARCH), "keelson.service")))(t)
+	setting := regexp.MustCompile(`(?m)^SystemCallErrorNumber=(\w+)$`).FindSubmatch(unit)
+	if setting == nil {
+		t.Fatal("a filtered system call kills the server")
+	}
+	filter := []string{"strace", "--daemonize", "--follow-forks", "--output=/dev/null", "--trace=clone3",
+		"--inject=clone3:error=" + string(setting[1])}
+	putAndGet(t, startInstalled(t, "keelson", harness.Options{Before: filter}))
+}
