@@ -305,7 +305,8 @@ HandoverSituation HandoverRule::situation(const LeaderFacts& facts) const {
 
 HandoverDecision HandoverRule::decide(const LeaderFacts& facts) {
   KEELSON_CHECK(std::holds_alternative<Watching>(phase_), "one handover runs at a time");
-  const auto& chosen = base::select_case(kHandoverCases, situation(facts));
+  const HandoverSituation current = situation(facts);  // GCC 14 warns of a temporary here
+  const auto& chosen = base::select_case(kHandoverCases, current);
   HandoverDecision decision{chosen.name, chosen.outcome.action, chosen.outcome.cause};
   if (decision.action != HandoverAction::kTransfer) return decision;
   decision.successor =
