@@ -29,7 +29,8 @@ def calls_and_paths(triplet: str, library: Path) -> set[str]:
     symbols = output(f"{triplet}-nm", "--dynamic", "--undefined-only", "--without-symbol-versions", "--just-symbols", library)
     calls = {re.sub(r"^__(\w+)_(chk|2)$", r"\1", symbol).removesuffix("64") for symbol in symbols.split()}
     constants = output(f"{triplet}-readelf", "--string-dump=.rodata", library)
-    return calls | set(re.findall(r"\]  (/(?:dev|etc|run|tmp|usr|var)\b\S*)$", constants, re.MULTILINE))
+    # The bytes of a number can precede a path on its line.
+    return calls | set(re.findall(r"/(?:dev|etc|run|tmp|usr|var)(?:/\S*)?$", constants, re.MULTILINE))
 
 
 def link_shared(triplet: str, root: Path, name: str, folder: Path) -> Path:
