@@ -3,7 +3,6 @@ package archive
 import (
 	"debug/buildinfo"
 	"debug/elf"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -97,10 +96,7 @@ func checkContents(t *testing.T, architecture string, emulator ...string) string
 
 // checkComponents expects the main libraries and all Go modules in the SBOM, and a licence for each.
 func checkComponents(t *testing.T, folder string) {
-	var sbom struct {
-		Components []struct{ Name, Version, Purl string }
-	}
-	harness.Must(t, json.Unmarshal(harness.MustValue(os.ReadFile(filepath.Join(folder, "sbom.cdx.json")))(t), &sbom))
+	sbom := readBOM(t, folder)
 	versions := map[string]string{}
 	licences := []string{"../LICENSE", "go/LICENSE", "debian/common-licenses/LGPL-2.1"}
 	for _, component := range sbom.Components {

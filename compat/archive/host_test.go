@@ -70,15 +70,17 @@ func TestOnAnotherSystem(t *testing.T) {
 	}
 }
 
+func listEmptyBucket(w http.ResponseWriter, _ *http.Request) {
+	fmt.Fprint(w, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
+}
+
 // checkRoots expects that gRPC, libcurl and MariaDB's connector trust the bundle of each distribution, and only that.
 func checkRoots(t *testing.T, i installed) {
 	files := harness.MustValue(harness.NewTLS(t.TempDir()))(t)
 	options := i.options(harness.Native, "")
 	options.TLS = files
 	server := harness.Start(t, options)
-	s3 := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
-	}))
+	s3 := httptest.NewUnstartedServer(http.HandlerFunc(listEmptyBucket))
 	s3.TLS = &tls.Config{Certificates: []tls.Certificate{harness.MustValue(tls.LoadX509KeyPair(files.ServerCert, files.ServerKey))(t)}}
 	s3.StartTLS()
 	defer s3.Close()

@@ -40,9 +40,7 @@ func TestNoMemoryIsWritableAndExecutable(t *testing.T) {
 // libcurl was built to use select(), which cannot wait for a descriptor above 1023.
 func TestS3WithHighDescriptors(t *testing.T) {
 	t.Parallel()
-	s3 := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
-	}))
+	s3 := httptest.NewServer(http.HandlerFunc(listEmptyBucket))
 	defer s3.Close()
 	const script = `ulimit -n 2048; for fd in {3..1100}; do eval "exec $fd</dev/null"; done; env "$@" 2>&1 || true`
 	command := append([]string{"bash", "-ec", script, "bash"}, (&harness.S3{}).Env()...)

@@ -25,9 +25,9 @@ type bom struct {
 		}
 	}
 	Components []struct {
-		Type, Name, Version string
-		Licenses            []struct{ Expression string }
-		Properties          []struct{ Name, Value string }
+		Type, Name, Version, Purl string
+		Licenses                  []struct{ Expression string }
+		Properties                []struct{ Name, Value string }
 	}
 }
 
