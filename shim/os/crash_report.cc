@@ -22,13 +22,13 @@
 #include "absl/debugging/symbolize.h"
 #include "absl/strings/str_format.h"
 #include "api/base/check.h"
+#include "api/base/exit_timer.h"
 
 namespace keelson::os {
 
 namespace {
 
 constexpr int kFatalSignals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
-constexpr unsigned kReportSeconds = 3;
 constexpr int kMaxFrames = 64;
 constexpr size_t kMaxNameBytes = 512;
 
@@ -114,17 +114,19 @@ void handle_signal(int signal, void (*handler)(int)) {
 
 // The kernel delivers the signal when the handler returns. So a core file has the registers of the
 // crash.
-void raise_fatal_signal_again() {
-  handle_signal(first_fatal_signal, SIG_DFL);
-  raise(first_fatal_signal);
+void raise_unhandled(int signal) {
+  handle_signal(signal, SIG_DFL);
+  raise(signal);
 }
 
 void end_unfinished_report(int) {
-  raise_fatal_signal_again();
+  // Without a signal so far, the process was about to abort.
+  const int signal = first_fatal_signal != 0 ? first_fatal_signal.load() : SIGABRT;
+  raise_unhandled(signal);
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  _exit(128 + first_fatal_signal);  // process 1 of a container survives its own signals
+  _exit(128 + signal);  // process 1 of a container survives its own signals
 }
 
 void report_fatal_signal(int signal) {
@@ -132,9 +134,7 @@ void report_fatal_signal(int signal) {
   if (!first_fatal_signal.compare_exchange_strong(none, signal)) {
     while (true) pause();  // another thread is reporting, and will end the process
   }
-  // A server that hangs here would neither serve nor be restarted.
-  handle_signal(SIGALRM, end_unfinished_report);
-  alarm(kReportSeconds);
+  base::start_exit_timer();
 
   char thread[16] = {};
   prctl(PR_GET_NAME, thread);
@@ -142,11 +142,12 @@ void report_fatal_signal(int signal) {
                   reported_commit, sigabbrev_np(signal), thread);
   StackWalk walk;
   _Unwind_Backtrace(print_frame, &walk);
-  raise_fatal_signal_again();
+  raise_unhandled(signal);
 }
 
 // The C++ library would print what(), in which parsers quote their input.
 [[noreturn]] void abort_without_exception_text() {
+  base::start_exit_timer();
   if (const std::type_info* type = abi::__cxa_current_exception_type())
     print_to_stderr("uncaught exception of type %s\n", type->name());
   std::abort();
@@ -158,6 +159,7 @@ void report_crashes(std::string_view version, std::string_view commit) {
   reported_version = version;
   reported_commit = commit;
   for (const int signal : kFatalSignals) handle_signal(signal, report_fatal_signal);
+  handle_signal(SIGALRM, end_unfinished_report);
   std::set_terminate(abort_without_exception_text);
 }
 

@@ -74,16 +74,20 @@ TEST(CrashReportDeathTest, AnExceptionShowsItsTypeButNotItsText) {
               AllOf(HasSubstr("runtime_error"), HasSubstr("#0 "), Not(HasSubstr("secret"))));
 }
 
+void crash_with_a_full_pipe(void (*crash)()) {
+  int ends[2];
+  ASSERT_EQ(pipe(ends), 0);
+  const std::string filling(static_cast<size_t>(fcntl(ends[1], F_GETPIPE_SZ)), 'x');
+  ASSERT_EQ(write(ends[1], filling.data(), filling.size()), std::ssize(filling));
+  ASSERT_EQ(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
+  crash_in_thread(crash);
+}
+
 TEST(CrashReportDeathTest, TheProcessEndsEvenIfNobodyReadsStderr) {
-  const auto crash_with_a_full_pipe = [] {
-    int ends[2];
-    ASSERT_EQ(pipe(ends), 0);
-    const std::string filling(static_cast<size_t>(fcntl(ends[1], F_GETPIPE_SZ)), 'x');
-    ASSERT_EQ(write(ends[1], filling.data(), filling.size()), std::ssize(filling));
-    ASSERT_EQ(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
-    write_to_a_protected_page();
-  };
-  EXPECT_EXIT(crash_in_thread(crash_with_a_full_pipe), KilledBySignal(SIGSEGV), "");
+  EXPECT_EXIT(crash_with_a_full_pipe(write_to_a_protected_page), KilledBySignal(SIGSEGV), "");
+  EXPECT_EXIT(crash_with_a_full_pipe(fail_a_check), KilledBySignal(SIGABRT), "");
+  EXPECT_EXIT(crash_with_a_full_pipe([] { throw std::runtime_error(""); }), KilledBySignal(SIGABRT),
+              "");
 }
 
 }  // namespace
