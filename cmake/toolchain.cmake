@@ -54,6 +54,10 @@ endif()
 if(KEELSON_COVERAGE)
   add_compile_options(-fprofile-instr-generate -fcoverage-mapping)
   add_link_options(-fprofile-instr-generate)
+  if(NOT KEELSON_FUZZ)
+    # Servers are killed, and run no exit handlers. So all processes of a program count in one mapped file.
+    add_compile_options("SHELL:-mllvm -runtime-counter-relocation" -fprofile-update=atomic -O1)
+  endif()
 endif()
 
 # Own code only; generated code is compiled without these.

@@ -96,8 +96,27 @@ class Tiers(unittest.TestCase):
         sanitized = [suite.targets for suite in suites.REQUIRED if suite.preset != "release"]
         self.assertEqual([("backends_threads_test",)], sanitized, "a second whole build would not fit")
 
+    def test_the_first_tier_needs_no_tool_and_no_database_and_is_in_ci(self) -> None:
+        _, chosen = main.parse("test", [])
+        self.assertEqual([], [tool for suite in chosen for tool in suite.tools])
+        self.assertNotIn("postgresql", [package for suite in chosen for package in main.steps.packages_of(suite)])
+        self.assertLessEqual({suite.name for suite in chosen}, {suite.name for suite in suites.REQUIRED})
+
+    def test_proving_the_archive_repeats_the_black_box_suites_in_the_sandbox(self) -> None:
+        _, (own, *others) = main.parse("prove", ["archive"])
+        self.assertEqual(suites.BY_NAME["archive"], own)
+        self.assertLessEqual({"conformance", "cluster", "backup", "sql", "memory", "soak"}, {suite.name for suite in others})
+        self.assertTrue(all(suite.sandbox for suite in others))
+        failure = counts.failure("TestA", "", "TestA").failures[0]
+        self.assertEqual("./dev test conformance --sandbox --run TestA", main.repeat_command("prove", others[0], failure))
+
+    def test_a_suite_that_would_ignore_the_sandbox_or_the_coverage_is_refused(self) -> None:
+        for mode, arguments in (("test", ["unit", "--sandbox"]), ("prove", ["kill", "--sandbox"]), ("coverage", ["asan"])):
+            with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
+                main.parse(mode, arguments)
+
     def test_the_named_go_tests_exist(self):
-        for suite in suites.SUITES + suites.CI:
+        for suite in suites.SUITES + suites.CI + suites.FIRST_TIER:
             for selection in suite.selections:
                 source = "".join(path.read_text() for path in (ROOT / "compat" / selection.package).glob("*_test.go"))
                 if selection.short.startswith("-run=^Test("):

@@ -1,6 +1,5 @@
 """Runs the fuzz targets and, in the full form, measures which lines of the parsers they reached."""
 
-import json
 import os
 import shutil
 import subprocess
@@ -8,6 +7,7 @@ import time
 from pathlib import Path
 
 import counts
+import line_coverage
 import steps
 from progress import say
 from steps import ROOT
@@ -143,9 +143,7 @@ def run(prove: bool, only: str, deadline: float | None) -> counts.Result:
 def measure() -> counts.Result:
     """Runs the seeds and the found inputs once more, in a build that counts lines."""
     steps.run(steps.compile_targets("coverage", ["fuzz_all"]))
-    profiles = COVERAGE / "profiles"
-    shutil.rmtree(profiles, ignore_errors=True)
-    profiles.mkdir()
+    profiles = line_coverage.empty_profile_folder(COVERAGE)
     targets = _targets(COVERAGE)
     for target in targets:
         folders = [str(FUZZ / kind / target.name) for kind in ("corpus", "seeds")
@@ -159,20 +157,10 @@ def measure() -> counts.Result:
 
 
 def report(profiles: Path, targets: list[Path]) -> counts.Result:
-    merged = profiles / "all"
-    subprocess.run(["llvm-profdata-19", "merge", "-sparse", "-o", str(merged),
-                    *map(str, sorted(profiles.glob("*.raw")))], check=True)
-    objects = [str(targets[0])]
-    for target in targets[1:]:
-        objects += ["-object", str(target)]
-    text = subprocess.run(["llvm-cov-19", "export", "-summary-only", f"-instr-profile={merged}",
-                           *objects], check=True, capture_output=True, text=True).stdout
-    # The compiler is handed paths that are relative to the build folder.
-    percent = {os.path.relpath(os.path.realpath(f["filename"]), ROOT): f["summary"]["lines"]["percent"]
-               for f in json.loads(text)["data"][0]["files"]}
+    files = line_coverage.by_file(line_coverage.merge(profiles, targets))
     total = counts.Result()
     for path in PARSERS:
-        value = percent.get(path, 0)
+        value = files.get(path, line_coverage.Lines()).percent
         ok = value >= LEAST_COVERAGE
         say(f"coverage {path}: {value:.1f} % of its lines{'' if ok else f', under {LEAST_COVERAGE}'}")
         total.add(counts.Result(passed=1) if ok else counts.failure(path, f"{value:.1f} % of its lines were reached"))

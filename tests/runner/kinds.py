@@ -33,6 +33,8 @@ def steps_of(suite: Suite, prove: bool) -> list[steps.Step]:
         builds.append(steps.compile_targets("arm64", ("installed", *ARM64_PROGRAMS)))
     if suite.archive:
         builds.append(steps.build_archive(suite.archive))
+    if suite.sandbox:
+        builds.append(steps.PREPARE_SANDBOX)
     tools = suite.tools + (suite.prove_tools if prove else ())
     return [*builds, *map(steps.build_tool, tools), *([lint.FILL_CACHES] if suite.kind == "lint" else [])]
 
@@ -75,7 +77,8 @@ def _run_go_package(suite: Suite, selection: Selection, request: Request, env: d
                          *flags)
     cold = {"KEELSON_COLD_VALUES": "1"} if selection.cold_values else {}
     emulated = {"KEELSON_BIN": str(ROOT / "tests/runner/keelson_arm64")} if selection.arm64 else {}
-    status, output = steps.execute(command, request.deadline, env | go_environment(suite.preset) | cold | emulated,
+    sandboxed = {"KEELSON_BIN": str(ROOT / "build/sandbox/keelson")} if suite.sandbox else {}
+    status, output = steps.execute(command, request.deadline, env | go_environment(suite.preset) | cold | emulated | sandboxed,
                                    capture=True)
     result = counts.of_go_json(output.splitlines(), status, pattern.count("/"))
     if result.passed or result.failed or result.stopped:

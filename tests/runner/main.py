@@ -12,6 +12,7 @@ from dataclasses import replace
 
 import counts
 import kinds
+import line_coverage
 import modules
 import sanitizers
 import steps
@@ -20,6 +21,7 @@ from progress import Progress, say
 from suites import Suite
 
 HANG_MARGIN_SECONDS = 300
+COVERAGE_PRESET = "test-coverage"
 
 
 def excerpt(output: str, each: int = 6000) -> str:
@@ -29,7 +31,8 @@ def excerpt(output: str, each: int = 6000) -> str:
 
 def repeat_command(mode: str, suite: Suite, failure: counts.Failure) -> str:
     seed = f"KEELSON_SEED={failure.seed} " if failure.seed else ""
-    return seed + shlex.join(["./dev", mode, suite.name, *(["--run", failure.test] if failure.test else [])])
+    command = ["test", suite.name, "--sandbox"] if suite.sandbox else [mode, suite.name]
+    return seed + shlex.join(["./dev", *command, *(["--run", failure.test] if failure.test else [])])
 
 
 class Run:
@@ -68,8 +71,11 @@ class Run:
         say(total.line())
         return status
 
+    def _is_long_form(self, suite: Suite) -> bool:
+        return self._prove and not suite.sandbox
+
     def _steps(self, suite: Suite) -> list[steps.Step]:
-        return kinds.steps_of(suite, self._prove)
+        return kinds.steps_of(suite, self._is_long_form(suite))
 
     def _seconds(self, chosen: list[Suite]) -> float:
         """An estimate for these suites and their unfinished steps."""
@@ -100,8 +106,9 @@ class Run:
         started = time.monotonic()
         result = self._run_tests(suite, deadline)
         self._progress.compare(suite.seconds, time.monotonic() - started)
+        form = "prove" if self._is_long_form(suite) else "test"
         say(f"suite {suite.title}: {result.passed} ok, {result.failed} not ok, {result.skipped} not run, "
-            f"{time.monotonic() - started:.0f} s ({self._mode} form{', stopped' if result.stopped else ''})")
+            f"{time.monotonic() - started:.0f} s ({form} form{', stopped' if result.stopped else ''})")
         return result
 
     def _run_tests(self, suite: Suite, deadline: float | None) -> counts.Result:
@@ -111,7 +118,7 @@ class Run:
             if hang := deadline is None or hangs_at < deadline:
                 deadline = hangs_at
         try:
-            result = kinds.run(suite, kinds.Request(self._prove, self._only, deadline))
+            result = kinds.run(suite, kinds.Request(self._is_long_form(suite), self._only, deadline))
         except (OSError, subprocess.SubprocessError, steps.StepError) as error:
             return counts.failure("the suite could not finish", str(error), self._only)
         if result.stopped and hang:
@@ -122,31 +129,52 @@ class Run:
         return result
 
 
+def _default_suites(mode: str) -> list[Suite]:
+    if mode == "coverage":
+        return [*(suites.BY_NAME[name] for name in ("unit", "sim", "s3", "lab")), *suites.black_box()]
+    return suites.FIRST_TIER
+
+
 def parse(mode: str, arguments: list[str]) -> tuple[argparse.Namespace, list[Suite]]:
     parser = argparse.ArgumentParser(prog=f"./dev {mode}", epilog="suites: " + ", ".join(suites.BY_NAME))
-    parser.add_argument("names", nargs="*", metavar="all|ci|SUITE|PATH",
-                        help="without one, ./dev test runs the essential tests (docs/testing.md)")
+    parser.add_argument("names", nargs="*", metavar="all|ci|essential|SUITE|PATH",
+                        help="without one, ./dev test runs the first tier (docs/testing.md)")
     parser.add_argument("--run", default="", metavar="TEST",
                         help="only these tests of one suite: a pattern of go test -run, PROGRAM[/GTEST_FILTER], a "
                              "linter or a fuzz target; PACKAGE/PATTERN in a suite of several Go packages")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="skip the suites that do not fit in this time, except the required ones (docs/testing.md)")
     parser.add_argument("--order", default="", metavar="TEXT", help="with all: shuffle the later suites by this text")
+    parser.add_argument("--sandbox", action="store_true",
+                        help="run black-box suites with the archive's server, under the restrictions of its unit")
     options = parser.parse_intermixed_args(arguments)
     if not options.names and mode == "prove":
         parser.error("name the suites to prove: " + ", ".join(suites.BY_NAME))
-    chosen = [] if options.names else suites.ESSENTIAL
+    chosen = [] if options.names else _default_suites(mode)
     for name in options.names:
         if name == "all":
-            chosen += suites.regular(options.order) if mode == "test" else [s for s in suites.SUITES if not s.prove_only]
+            chosen += suites.regular(options.order) if mode != "prove" else [s for s in suites.SUITES if not s.prove_only]
         elif name == "ci" and mode == "test":
             chosen += suites.CI
+        elif name == "essential" and mode != "prove":
+            chosen += suites.ESSENTIAL
+        elif name == "archive" and mode == "prove" and not options.run:
+            chosen += [suites.BY_NAME[name], *suites.with_the_archive()]
         elif suite := modules.suite_named(name):
             chosen.append(suite)
         else:
             parser.error(f"{name!r} is neither a path with tests nor a suite: " + ", ".join(suites.BY_NAME))
     if options.run and len(chosen) != 1:
         parser.error("--run needs one suite or path")
+    if options.sandbox:
+        black_box = [suite.name for suite in suites.black_box()]
+        if mode != "test" or any(suite.name not in black_box for suite in chosen):
+            parser.error("--sandbox is for ./dev test with these suites: " + ", ".join(black_box))
+        chosen = [suites.in_sandbox(suite) for suite in chosen]
+    if mode == "coverage":
+        if other_builds := [suite.name for suite in chosen if suite.preset != "release" or suite.kind not in ("ctest", "go")]:
+            parser.error("these suites have builds of their own: " + ", ".join(other_builds))
+        chosen = [replace(suite, preset=COVERAGE_PRESET) for suite in chosen]
     return options, chosen
 
 
@@ -157,9 +185,20 @@ def test(mode: str, arguments: list[str]) -> int:
     return Run(mode, chosen, options.run, deadline).run()
 
 
+def coverage(arguments: list[str]) -> int:
+    """Reports on the lines that the tests have run, even if some have failed: counting slows the servers down."""
+    build = steps.ROOT / "build" / COVERAGE_PRESET
+    parse("coverage", arguments)  # a usage error must not remove the last profiles
+    # %m names the file after its program, and %c maps it.
+    os.environ["LLVM_PROFILE_FILE"] = str(line_coverage.empty_profile_folder(build) / "%m%c.raw")
+    status = test("coverage", arguments)
+    line_coverage.report(build)
+    return status
+
+
 def measure(program: str, arguments: list[str], tools: Sequence[str]) -> int:
     """Runs one of the measuring programs below compat/ with what it needs built."""
-    steps.install(("build", "git", "ca-certificates", *steps.GO_PACKAGES))
+    steps.install(("build", "git", "ca-certificates", *steps.GO_PACKAGES, *steps.DATABASE_PACKAGES))
     for step in (steps.Step("compiling the server", "cmake/build release keelson"), *map(steps.build_tool, tools)):
         steps.run(step)
     return subprocess.run(kinds.go_command("run", "./" + program, *arguments), cwd=steps.ROOT, check=False,
@@ -202,6 +241,8 @@ def main(command: str, arguments: list[str]) -> int:
         return 0
     if command == "soak":
         return soak(arguments)
+    if command == "coverage":
+        return coverage(arguments)
     if command == "bench":
         words = {word for argument in arguments for word in argument.lstrip("-").replace("=", ",").split(",")}
         tools = ("etcd", "kine") if words & {"kine", "small", "all"} else ("etcd",)

@@ -21,8 +21,10 @@ from suites import Suite
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "keelson"  # shared by all clones
 
-TEST_PACKAGES = ("build", "git", "ca-certificates", "curl", "openssl", "libgtest-dev", "libgmock-dev", "libnghttp2-dev")
-GO_PACKAGES = ("golang-go", "postgresql", "mariadb-server")
+TEST_PACKAGES = ("build", "git", "ca-certificates", "curl", "openssl", "libgtest-dev", "libgmock-dev", "libnghttp2-dev",
+                 "libseccomp-dev")
+GO_PACKAGES = ("golang-go",)
+DATABASE_PACKAGES = ("postgresql", "mariadb-server")
 CLANG_PACKAGES = ("clang-19", "libclang-rt-19-dev", "llvm-19")
 
 # Seconds on two cores with empty caches, after the steps that usually come earlier.
@@ -81,6 +83,9 @@ def build_archive(preset: str) -> Step:
     return Step(f"building the archive ({preset})", f"deploy/archive/build --tests {architecture} {preset}", 120)
 
 
+PREPARE_SANDBOX = Step("preparing the sandbox", "cmake/build --tests release unit_sandbox && tests/sandbox/prepare")
+
+
 def install(packages: Iterable[str]) -> None:
     if subprocess.run(["deploy/install_packages", *dict.fromkeys(packages)], cwd=ROOT, check=False).returncode != 0:
         raise StepError("the packages could not be installed")
@@ -90,7 +95,8 @@ def packages_of(suite: Suite) -> tuple[str, ...]:
     """Debian's packages, by the names of deploy/install_packages."""
     if suite.kind == "script":
         return ("git", "curl", *suite.packages)
-    return (*TEST_PACKAGES, *(GO_PACKAGES if suite.kind in ("go", "arm64") else ()),
+    has_go = suite.kind in ("go", "arm64")
+    return (*TEST_PACKAGES, *(GO_PACKAGES if has_go else ()), *(DATABASE_PACKAGES if has_go and suite.databases else ()),
             *(CLANG_PACKAGES if suite.preset != "release" else ()), *suite.packages)
 
 

@@ -39,10 +39,13 @@ class Suite:
     timeout: int = 1800  # seconds of a Go package in the short form
     archive: str = ""  # the preset whose release archive it needs
     share: str = ""  # which of its tests run, if not all
+    databases: bool = True  # whether a Go suite starts PostgreSQL and MariaDB
+    sandbox: bool = False  # its servers are the archive's, under the restrictions of the unit; it has only a short form
 
     @property
     def title(self) -> str:
-        return f"{self.name} ({self.share})" if self.share else self.name
+        notes = ", ".join(note for note in (self.share, "in the sandbox" if self.sandbox else "") if note)
+        return f"{self.name} ({notes})" if notes else self.name
 
     @property
     def go_packages(self) -> tuple[Selection, ...]:
@@ -136,8 +139,8 @@ SUITES = [
     Suite("watchmem", 10),
     Suite("released", 70, packages=("xz-utils",)),
     Suite("package", 110, ("etcd",), packages=PACKAGING, selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
-    Suite("archive", 90, ("etcd-3.6", "etcdctl"), packages=(*ARCHIVING, *VENV, "procps", "qemu-user", "strace"),
-          targets=(), archive="release", parallel=4,
+    Suite("archive", 110, ("etcd", "etcd-3.6", "etcdctl"), targets=(), archive="release", parallel=4,
+          packages=(*ARCHIVING, *VENV, "procps", "qemu-user", "strace", "systemd-container"),
           selections=(Selection("archive/...", "-skip=^TestArm64$"), Selection("conformance", _only("Archive")))),
     Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
     Suite("localkube", 10, ("etcdutl",), packages=("procps",), targets=("installed", "keelson-lab")),
@@ -191,7 +194,16 @@ def _programs(name: str, seconds: int, *programs: str) -> Suite:
                    command=("-R", f"^({'|'.join(programs)})$"))
 
 
-# What the bare `./dev test` runs.
+# What the bare `./dev test` runs: the modules on the path of a request, and the real server.
+# It needs no root, no database server, and neither etcd nor Kubernetes.
+FIRST_TIER = [
+    _programs("unit", 100, "api_base_test", "api_model_test", "transport_test", "shim_auth_test", "shim_rpc_test",
+              "shim_watch_test", "backends_store_test", "engine_test", "backends_contract_test", "backends_crypt_test",
+              "backends_sqlite_test", "bbolt_test", "raft_core_test", "raft_wal_test"),
+    replace(_share("conformance", 25, "Memory|Native|SQLite"), databases=False),
+]
+
+# What `./dev test all` and CI begin with. It includes the first tier.
 ESSENTIAL = [
     BY_NAME["unit"],
     BY_NAME["sim"],
@@ -266,3 +278,23 @@ def regular(order: str) -> list[Suite]:
     if order:
         random.Random(order).shuffle(others)
     return first + others
+
+
+# Regular Go suites that test another program than the server, or the server in another package.
+NOT_OF_THE_SERVER = ("harness", "bench", "interop", "peers", "s3", "package", "archive", "localkube", "lab", "swap")
+
+
+def black_box() -> list[Suite]:
+    """The regular suites that test the server of KEELSON_BIN."""
+    return [suite for suite in SUITES if suite.kind == "go" and suite.preset == "release" and not suite.prove_only
+            and suite.name not in NOT_OF_THE_SERVER]
+
+
+def in_sandbox(suite: Suite) -> Suite:
+    return replace(suite, sandbox=True, archive="release", packages=(*suite.packages, *ARCHIVING, "systemd"))
+
+
+def with_the_archive() -> list[Suite]:
+    """What `./dev prove archive` adds to the long form of that suite. The soak has a new seed."""
+    soak = replace(BY_NAME["soak"], seconds=640, selections=(Selection("soak/...", "-duration=10m"),))
+    return [in_sandbox(soak if suite.name == "soak" else suite) for suite in black_box()]
