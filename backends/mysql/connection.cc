@@ -4,6 +4,7 @@
 
 #include <charconv>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "api/base/check.h"
 #include "api/base/mutex.h"
 #include "api/base/status.h"
+#include "backends/mysql/greeting.h"
 #include "backends/mysql/server_error.h"
 #include "backends/sql/driver/untested_engine.h"
 
@@ -136,6 +138,14 @@ absl::Status Connection::connect() {
   mysql_options(handle_, MYSQL_OPT_LOCAL_INFILE, &off);
   mysql_options(handle_, MYSQL_SET_CHARSET_NAME, "binary");
   set_tls_options(handle_, dsn, local && dsn.tls == Tls::kPreferred ? Tls::kOff : dsn.tls);
+  std::optional<GreetingWatcher> watcher;
+  if (!local) {
+    watcher.emplace(handle_, [this] {
+      // Only if it is to verify the server does the connector refuse before the login.
+      const bool requires_tls = address_.dsn.tls >= Tls::kUnverified;
+      set_tls_options(handle_, address_.dsn, requires_tls ? Tls::kVerified : Tls::kOff);
+    });
+  }
   if (mysql_real_connect(handle_, local ? nullptr : server.host.c_str(), dsn.user.c_str(),
                          dsn.password.c_str(),
                          dsn.database.empty() ? nullptr : dsn.database.c_str(), server.port,

@@ -139,4 +139,9 @@ func checkMySQLLogin(t *testing.T, i installed) {
 			i.expectRefusal(t, strings.Replace(url, "s3cret", "wrong", 1), "Access denied")
 		}
 	}
+
+	withoutTLS := harness.StartMySQL(t, "--tls-version=")
+	url = strings.Replace(harness.MustValue(withoutTLS.CreateDatabase())(t), "tls=false", "tls=preferred", 1)
+	harness.MustValue(withoutTLS.Exec("mysql", "FLUSH PRIVILEGES"))(t) // empties the cache
+	putAndGet(t, harness.Start(t, i.options(harness.MySQL, url)))
 }

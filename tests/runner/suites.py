@@ -219,7 +219,7 @@ REQUIRED = [
     *ESSENTIAL,
     _share("released", 50, "Stores|Cluster|Backups|Names", packages=("xz-utils",)),
     _share("sql", 25, "EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|AnOlderStateIsFollowed|"
-                      "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase"),
+                      "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase|MySQLPasswordIsNotSentInPlaintext"),
     _share("migrate", 30, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory", ETCD_CLI),
     _share("access", 25, "PermissionMatrix|MatrixIsComplete|TokenWorksOnEveryMember|Restart", ("etcd", "etcdctl")),
     replace(BY_NAME["soak"], share="one round", seconds=110,

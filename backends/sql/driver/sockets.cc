@@ -1,6 +1,7 @@
 #include "backends/sql/driver/sockets.h"
 
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -53,6 +54,15 @@ bool poll_socket(int socket, bool sending, base::Duration timeout) {
     ready = poll(&entry, 1, static_cast<int>(milliseconds));
   } while (ready < 0 && errno == EINTR);
   return ready != 0;
+}
+
+std::string peek_socket(int socket) {
+  int available = 0;
+  if (ioctl(socket, FIONREAD, &available) != 0 || available == 0) return "";
+  std::string bytes(static_cast<size_t>(available), '\0');
+  const ssize_t size = recv(socket, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+  bytes.resize(size > 0 ? static_cast<size_t>(size) : 0);
+  return bytes;
 }
 
 }  // namespace keelson::sql

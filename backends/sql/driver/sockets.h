@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -45,6 +46,9 @@ inline constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
 
 // Waits until `socket` can be read, or with `sending` also written. False after `timeout`.
 bool poll_socket(int socket, bool sending, base::Duration timeout);
+
+// The bytes that `socket` has received, which stay unread. Leaves a pending error of it pending.
+std::string peek_socket(int socket);
 
 // Runs `work` on another thread. If that takes longer than `timeout`, it calls `close`, which must
 // make `work` return, and fails with DeadlineExceeded.
