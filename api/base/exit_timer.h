@@ -8,10 +8,11 @@
 
 namespace keelson::base {
 
+inline std::atomic<bool> exit_timer_started = false;
+
 // Makes the kernel send SIGALRM in three seconds. Later calls change nothing. Async-signal-safe.
 inline void start_exit_timer() {
-  static std::atomic_flag started;
-  if (started.test_and_set()) return;
+  if (exit_timer_started.exchange(true)) return;
   itimerval timer = {};
   timer.it_value.tv_sec = 3;
   setitimer(ITIMER_REAL, &timer, nullptr);

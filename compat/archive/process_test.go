@@ -73,6 +73,18 @@ func TestACrashCanBeRead(t *testing.T) {
 	}
 }
 
+// The kernel drops the signals that process 1 sends itself, so it served for another 3 s, until the report's timer ended it.
+func TestACrashEndsProcess1ByItself(t *testing.T) {
+	t.Parallel()
+	server := startInstalled(t, "etcd", harness.Options{Before: []string{"prlimit", "--core=0", "unshare", "--pid", "--kill-child", "--mount-proc"}})
+	harness.Execute(t, "pkill", "-ABRT", "--parent", fmt.Sprint(server.Pid()))
+	<-server.Exited()
+	if ending := server.Ending(); !strings.Contains(ending, "segmentation fault") || !strings.Contains(server.Log(), "crashed with SIGABRT") {
+		t.Errorf("it ends with %s, and logs\n%s", ending, server.Log())
+	}
+	server.Kill()
+}
+
 func TestTheJournalHasTheNameOfTheProgram(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"etcd", "keelson"} {

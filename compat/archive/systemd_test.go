@@ -27,6 +27,7 @@ func TestUnderSystemd(t *testing.T) {
 	// The unit has waited for readiness.
 	expect("etcdctl put key value", "OK")
 	expect("cat /proc/"+pid+"/status", "\nSeccomp:\t2\n")
+	host.Run("awk '/^Max open files/ { exit $4 <= 1024 }' /proc/" + pid + "/limits") // systemd's soft limit
 	expect("ps -L -o comm "+pid, "jemalloc_bg_thd")
 
 	host.Run("kill -SEGV " + pid)

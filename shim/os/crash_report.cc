@@ -7,11 +7,13 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <ucontext.h>
 #include <unistd.h>
 #include <unwind.h>
 
 #include <algorithm>
 #include <atomic>
+#include <csignal>
 #include <cstdint>
 #include <cstdlib>
 #include <exception>
@@ -28,7 +30,8 @@ namespace keelson::os {
 
 namespace {
 
-constexpr int kFatalSignals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
+constexpr int kFatalSignals[] = {SIGSEGV, SIGBUS,  SIGILL,  SIGFPE,
+                                 SIGABRT, SIGQUIT, SIGTRAP, SIGSYS};
 constexpr int kMaxFrames = 64;
 constexpr size_t kMaxNameBytes = 512;
 
@@ -75,13 +78,26 @@ std::optional<CodeLocation> locate_code(uintptr_t address) {
   return search.found;
 }
 
+// Returns whether the address is that of code.
+bool print_frame(int number, uintptr_t address) {
+  const std::optional<CodeLocation> code = locate_code(address);
+  if (!code) {
+    print_to_stderr("  #%d outside the code\n", number);
+    return false;
+  }
+  char name[kMaxNameBytes];
+  const bool named = absl::Symbolize(reinterpret_cast<void*>(address), name, sizeof name);
+  print_to_stderr("  #%d %s+%#x %s\n", number, code->file, code->address, named ? name : "?");
+  return true;
+}
+
 struct StackWalk {
   bool reached_crash = false;  // the first frames are the handler's own
   int printed = 0;
 };
 
 // Each frame is printed at once, since the next step on a damaged stack may end the process.
-_Unwind_Reason_Code print_frame(_Unwind_Context* frame, void* argument) {
+_Unwind_Reason_Code visit_frame(_Unwind_Context* frame, void* argument) {
   StackWalk& walk = *static_cast<StackWalk*>(argument);
   int interrupted = 0;
   const uintptr_t next_instruction = _Unwind_GetIPInfo(frame, &interrupted);
@@ -91,22 +107,42 @@ _Unwind_Reason_Code print_frame(_Unwind_Context* frame, void* argument) {
 
   // A return address can belong to the next line, or to the next function.
   const uintptr_t address = interrupted != 0 ? next_instruction : next_instruction - 1;
-  if (const std::optional<CodeLocation> code = locate_code(address)) {
-    char name[kMaxNameBytes];
-    const bool named = absl::Symbolize(reinterpret_cast<void*>(address), name, sizeof name);
-    print_to_stderr("  #%d %s+%#x %s\n", walk.printed, code->file, code->address,
-                    named ? name : "?");
-  } else {
-    print_to_stderr("  #%d outside the code\n", walk.printed);
-  }
-  return ++walk.printed < kMaxFrames ? _URC_NO_REASON : _URC_END_OF_STACK;
+  const bool is_code = print_frame(walk.printed++, address);
+  return is_code && walk.printed < kMaxFrames ? _URC_NO_REASON : _URC_END_OF_STACK;
 }
 
-void handle_signal(int signal, void (*handler)(int)) {
+#ifdef __aarch64__
+uintptr_t instruction_of(const mcontext_t& thread) {
+  return thread.pc;
+}
+uintptr_t return_address_at_entry(const mcontext_t& thread) {
+  return thread.regs[30];
+}
+#else
+uintptr_t instruction_of(const mcontext_t& thread) {
+  return static_cast<uintptr_t>(thread.gregs[REG_RIP]);
+}
+uintptr_t return_address_at_entry(const mcontext_t& thread) {
+  return *reinterpret_cast<const uintptr_t*>(thread.gregs[REG_RSP]);
+}
+#endif
+
+void print_stack(const mcontext_t& thread) {
+  if (locate_code(instruction_of(thread))) {
+    StackWalk walk;
+    _Unwind_Backtrace(visit_frame, &walk);
+    return;
+  }
+  // The unwinder cannot start there. But after a call through a bad pointer, the caller is known.
+  print_frame(0, instruction_of(thread));
+  print_frame(1, return_address_at_entry(thread) - 1);
+}
+
+void handle_signal(int signal, void (*handler)(int, siginfo_t*, void*)) {
   struct sigaction action = {};
-  action.sa_handler = handler;
-  action.sa_flags = SA_ONSTACK;
-  // With these blocked, the kernel ends the process if the report itself crashes.
+  action.sa_sigaction = handler;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+  // With these blocked, the kernel ends the process if a handler crashes.
   sigemptyset(&action.sa_mask);
   for (const int fatal : kFatalSignals) sigaddset(&action.sa_mask, fatal);
   KEELSON_CHECK(sigaction(signal, &action, nullptr) == 0, "the signal can be caught");
@@ -115,21 +151,31 @@ void handle_signal(int signal, void (*handler)(int)) {
 // The kernel delivers the signal when the handler returns. So a core file has the registers of the
 // crash.
 void raise_unhandled(int signal) {
-  handle_signal(signal, SIG_DFL);
+  std::signal(signal, SIG_DFL);
   raise(signal);
 }
 
-void end_unfinished_report(int) {
+// Process 1 of a container survives the signals that it sends itself, but not a real fault.
+void crash_if_process_1() {
+  if (getpid() != 1) return;
+  volatile char* volatile nowhere = nullptr;
+  *nowhere = 0;
+}
+
+void end_unfinished_report(int, siginfo_t*, void*) {
+  if (!base::exit_timer_started) return raise_unhandled(SIGALRM);  // another process has sent it
+
   // Without a signal so far, the process was about to abort.
   const int signal = first_fatal_signal != 0 ? first_fatal_signal.load() : SIGABRT;
+  crash_if_process_1();
   raise_unhandled(signal);
+  // The interrupted code may be a handler, which blocks the signal.
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  _exit(128 + signal);  // process 1 of a container survives its own signals
 }
 
-void report_fatal_signal(int signal) {
+void report_fatal_signal(int signal, siginfo_t*, void* context) {
   int none = 0;
   if (!first_fatal_signal.compare_exchange_strong(none, signal)) {
     while (true) pause();  // another thread is reporting, and will end the process
@@ -140,8 +186,8 @@ void report_fatal_signal(int signal) {
   prctl(PR_GET_NAME, thread);
   print_to_stderr("keelson %s (commit %s) crashed with SIG%s in thread %s\n", reported_version,
                   reported_commit, sigabbrev_np(signal), thread);
-  StackWalk walk;
-  _Unwind_Backtrace(print_frame, &walk);
+  print_stack(static_cast<const ucontext_t*>(context)->uc_mcontext);
+  crash_if_process_1();
   raise_unhandled(signal);
 }
 

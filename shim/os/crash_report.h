@@ -10,8 +10,9 @@
 
 namespace keelson::os {
 
-// From now on, SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT and std::terminate() print a report. The
-// process then dies of the same signal, within three seconds even if nobody reads stderr.
+// From now on, std::terminate() and the signals of faults, of abort() and SIGQUIT print a report.
+// The process then dies of the same signal, or of SIGSEGV if it is process 1 of a container. That
+// takes at most three seconds, even if nobody reads stderr.
 // Call it once, before the first thread starts. Both texts must live as long as the process.
 void report_crashes(std::string_view version, std::string_view commit);
 

@@ -36,6 +36,11 @@ void crash_in_thread(const std::function<void()>& body) {
   *static_cast<volatile char*>(page) = 1;
 }
 
+// UBSan would read the page before the call.
+[[gnu::noinline]] __attribute__((no_sanitize("undefined"))) void call_a_protected_page() {
+  reinterpret_cast<void (*)()>(mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0))();
+}
+
 [[gnu::noinline]] void fail_a_check() {
   KEELSON_CHECK(getpid() == 0, "the reason");
 }
@@ -52,10 +57,19 @@ TEST(CrashReportDeathTest, AFaultNamesTheVersionTheThreadAndTheFunction) {
 }
 
 TEST(CrashReportDeathTest, EachFatalSignalKeepsItsExitStatus) {
-  for (const int signal : {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT}) {
+  for (const int signal : {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGQUIT, SIGTRAP, SIGSYS}) {
     EXPECT_EXIT(crash_in_thread([signal] { raise(signal); }), KilledBySignal(signal),
                 "crashed with SIG");
   }
+}
+
+TEST(CrashReportDeathTest, AnAlarmFromOutsideIsNoCrash) {
+  EXPECT_EXIT(crash_in_thread([] { raise(SIGALRM); }), KilledBySignal(SIGALRM), "");
+}
+
+TEST(CrashReportDeathTest, ACallThroughABadPointerNamesTheCaller) {
+  EXPECT_EXIT(crash_in_thread(call_a_protected_page), KilledBySignal(SIGSEGV),
+              "#0 outside the code\n  #1 [^\n]*call_a_protected_page");
 }
 
 TEST(CrashReportDeathTest, AFailedCheckIsFollowedByItsStack) {
