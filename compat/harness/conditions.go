@@ -14,12 +14,21 @@ import (
 // UnevenSyncs gives an Options.Before under which each sync of a server first waits as on a network volume: 4 ms at
 // the median and 25 ms at the 99th percentile, whatever the load. It compiles a program into `dir`.
 func UnevenSyncs(dir string) ([]string, error) {
+	program, err := buildInterceptor(dir)
+	if err != nil {
+		return nil, err
+	}
+	return []string{program, syncDelayFile(dir)}, SetSyncDelay(dir, 4*time.Millisecond, 25*time.Millisecond)
+}
+
+// buildInterceptor returns the path of the program of UnevenSyncs.
+func buildInterceptor(dir string) (string, error) {
 	program := filepath.Join(dir, "uneven_syncs")
 	source := filepath.Join(Root(), "compat", "harness", "testdata", "uneven_syncs.c")
 	if output, err := exec.Command("cc", "-O", "-o", program, source, "-pthread", "-lm").CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("harness: cc: %w\n%s", err, output)
+		return "", fmt.Errorf("harness: cc: %w\n%s", err, output)
 	}
-	return []string{program, syncDelayFile(dir)}, SetSyncDelay(dir, 4*time.Millisecond, 25*time.Millisecond)
+	return program, nil
 }
 
 func syncDelayFile(dir string) string { return filepath.Join(dir, "sync_delay") }

@@ -20,8 +20,14 @@ type DiskFault struct {
 }
 
 // UseFaultyDisk preloads a library that applies a DiskFault. Call it before Start. Unlike strace, the library does not
-// slow the other system calls, and works under LeakSanitizer.
+// slow the other system calls, and works under LeakSanitizer. The static server of the sandbox loads no library, so
+// there seccomp intercepts the calls.
 func (s *Server) UseFaultyDisk() error {
+	if isInSandbox(s.Binary) {
+		interceptor, err := buildInterceptor(s.Dir)
+		s.Env = append(s.Env, "KEELSON_INTERCEPTOR="+interceptor, "KEELSON_STATIC_DISK_RULE="+s.diskRule())
+		return err
+	}
 	library := filepath.Join(s.Dir, "faulty_disk.so")
 	source := filepath.Join(Root(), "compat", "harness", "testdata", "faulty_disk.c")
 	if output, err := exec.Command("cc", "-shared", "-fPIC", "-o", library, source).CombinedOutput(); err != nil {
@@ -29,6 +35,12 @@ func (s *Server) UseFaultyDisk() error {
 	}
 	s.Env = append(s.Env, "LD_PRELOAD="+library, "KEELSON_DISK_RULE="+s.diskRule())
 	return nil
+}
+
+// isInSandbox reports whether tests/sandbox/prepare has made this program.
+func isInSandbox(binary string) bool {
+	_, err := os.Stat(filepath.Join(filepath.Dir(binary), "unit_sandbox"))
+	return err == nil
 }
 
 func (s *Server) diskRule() string { return filepath.Join(s.Dir, "disk_rule") }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"testing"
@@ -35,6 +36,9 @@ func TestSoak(t *testing.T) {
 		length := min(left, *roundLength)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			repeat := fmt.Sprintf("KEELSON_SEED=%d ./dev soak --duration %s", seed, length)
+			if server := os.Getenv("KEELSON_BIN"); server != "" && filepath.Dir(server) != harness.BuildFolder() {
+				repeat = fmt.Sprintf("KEELSON_BIN=%s %s", server, repeat)
+			}
 			if *only != "" {
 				repeat += fmt.Sprintf(" --actions '%s'", *only)
 			}

@@ -1,7 +1,9 @@
 // Runs a command whose fsync and fdatasync calls each wait for a random time first (conditions.go).
 // seccomp hands them to a child process, which works for Go programs too, unlike a preloaded library.
 // usage: uneven_syncs FILE COMMAND...    FILE holds "MEDIAN_MS P99_MS", and may be replaced at any time.
+// A static server loads no library, so this also applies the rule file that KEELSON_STATIC_DISK_RULE names.
 #define _GNU_SOURCE
+#include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <math.h>
@@ -15,9 +17,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { kConcurrentSyncs = 8, kRereadMs = 50 };
+#include "disk_rule.inc"
+
+enum { kConcurrentCalls = 32, kRereadMs = 50 };
 static int listener;
 static const char* delay_file;
+static const char* rule_file;
 
 static double uniform(void) { return (random() + 1.0) / (RAND_MAX + 2.0); }
 
@@ -42,9 +47,14 @@ static void* delay_syncs(void* unused) {
   for (;;) {
     struct seccomp_notif call = {0};
     if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0) continue;
-    wait_randomly();
-    struct seccomp_notif_resp proceed = {.id = call.id, .flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE};
-    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &proceed);
+    const int is_read = call.data.nr == SYS_pread64;
+    if (!is_read) wait_randomly();
+    char thread[16];
+    snprintf(thread, sizeof thread, "%u", call.pid);
+    const int error = apply_disk_rule(rule_file, is_read ? "read" : "sync", thread, call.data.args[0]);
+    struct seccomp_notif_resp response = {
+        .id = call.id, .error = -error, .flags = error ? 0 : SECCOMP_USER_NOTIF_FLAG_CONTINUE};
+    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
   }
   return unused;
 }
@@ -52,6 +62,7 @@ static void* delay_syncs(void* unused) {
 static int intercept_syncs(void) {
   struct sock_filter rules[] = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pread64, rule_file ? 3 : 2, 0),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fsync, 2, 0),
       BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fdatasync, 1, 0),
       BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
@@ -70,7 +81,10 @@ int main(int argc, char** argv) {
   if (argc < 3) return 2;
   delay_file = argv[1];
   const pid_t command = getpid();
+  rule_file = getenv("KEELSON_STATIC_DISK_RULE");
   listener = intercept_syncs();
+  // A process has one listener. An outer run of this program has it, and knows the rule file too.
+  if (listener < 0 && errno == EBUSY && rule_file) execvp(argv[2], argv + 2);
   const pid_t child = listener < 0 ? -1 : fork();
   if (child != 0) {
     if (child > 0) execvp(argv[2], argv + 2);
@@ -81,6 +95,6 @@ int main(int argc, char** argv) {
   if (getppid() != command) return 0;
   srandom(command);
   pthread_t thread;
-  for (int i = 1; i < kConcurrentSyncs; ++i) pthread_create(&thread, NULL, delay_syncs, NULL);
+  for (int i = 1; i < kConcurrentCalls; ++i) pthread_create(&thread, NULL, delay_syncs, NULL);
   delay_syncs(NULL);
 }
