@@ -12,7 +12,10 @@ endif()
 # Unity files include by absolute path, which __FILE__ would put into the cached objects.
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 # The build ID covers the debug information, so a release would otherwise depend on the folder that it was built in.
-add_compile_options($<$<CONFIG:Release>:-fdebug-prefix-map=${CMAKE_SOURCE_DIR}/=>)
+# The compiler knows its working directory by the real path, without symbolic links.
+file(REAL_PATH ${CMAKE_SOURCE_DIR} real_source_dir)
+add_compile_options($<$<CONFIG:Release>:-fdebug-prefix-map=${CMAKE_SOURCE_DIR}/=>
+                    $<$<CONFIG:Release>:-fdebug-prefix-map=${real_source_dir}/=>)
 find_program(KEELSON_MOLD mold)
 # mold does not work around erratum 843419 of the Cortex-A53, which makes loads use a wrong address.
 if(KEELSON_MOLD AND NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
