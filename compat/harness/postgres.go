@@ -93,7 +93,8 @@ func emptyPostgres(port int) (*PostgresServer, error) {
 	}
 	p := &PostgresServer{Port: port, Folder: folder, LogFile: filepath.Join(folder, "log")}
 	if p.user, err = serviceUser("postgres"); err == nil && p.user != nil {
-		err = os.Chown(folder, int(p.user.Uid), int(p.user.Gid))
+		// By its group, a server in the sandbox reaches the socket, although it lacks root's capabilities.
+		err = errors.Join(os.Chown(folder, int(p.user.Uid), os.Getgid()), os.Chmod(folder, 0o710))
 	}
 	if err != nil {
 		p.Remove()
