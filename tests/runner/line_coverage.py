@@ -74,7 +74,9 @@ def report(build: Path) -> None:
     merged = merge(build / "profiles", programs)
     files = {path: lines for path, lines in by_file(merged).items() if Path(path).parts[0] in PRODUCT and lines.total}
     _say_table("module", [*by_module(files).items(), ("all", sum(files.values(), Lines()))])
-    _say_table("least covered files", sorted(files.items(), key=lambda file: file[1].percent)[:LEAST_COVERED_FILES])
+    # llvm-cov drops the counts of an inline function if the first program has it unused, which understates small headers.
+    sources = [(path, lines) for path, lines in files.items() if path.endswith(".cc")]
+    _say_table("least covered sources", sorted(sources, key=lambda source: source[1].percent)[:LEAST_COVERED_FILES])
     subprocess.run(["llvm-cov-19", "show", "-format=html", "-show-instantiations=false", f"-output-dir={build / 'html'}", *merged,
                     "-sources", *(ROOT / folder for folder in PRODUCT)], check=True)
     say(f"\neach line: {build / 'html/index.html'}")

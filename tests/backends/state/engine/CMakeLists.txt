@@ -7,7 +7,7 @@ keelson_test(engine_test EXCEPT *CompactionPause*
 
 # Pauses are told from the thread's CPU time, among which the kernel counts what it does for others
 # meanwhile, so these run alone. A sanitizer's time says nothing of them.
-if(NOT KEELSON_SANITIZE)
+if(NOT KEELSON_SANITIZE AND NOT KEELSON_COVERAGE)
   add_test(NAME engine_pauses COMMAND engine_test --gtest_filter=*CompactionPause*)
   set_tests_properties(engine_pauses PROPERTIES RUN_SERIAL TRUE TIMEOUT 300)
 endif()
@@ -19,7 +19,7 @@ target_link_libraries(engine_bench PRIVATE engine_test_support)
 # The engine is pure, with what it uses of backends: no clock, file, thread, socket or randomness
 # among their undefined symbols.
 find_program(KEELSON_NM nm REQUIRED)
-if(NOT KEELSON_SANITIZE)
+if(NOT KEELSON_SANITIZE AND NOT KEELSON_COVERAGE)
   foreach(library backends_engine backends)
     add_test(NAME ${library}_purity
              COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/purity_test.py ${KEELSON_NM}
