@@ -64,8 +64,38 @@ class Doctor : public testing::Test {
     return **facts.postgres;
   }
 
+  std::map<std::string, std::string>& use_mysql() {
+    facts.settings.backend = base::Backend::kMysql;
+    facts.peers.clear();
+    facts.mysql = mysql::ServerSettings{{{"innodb_flush_log_at_trx_commit", "1"},
+                                         {"max_allowed_packet", "1073741824"},
+                                         {"max_connections", "100"},
+                                         {"threads_connected", "5"}}};
+    return (*facts.mysql)->values;
+  }
+
   Facts facts = healthy_member();
 };
+
+TEST_F(Doctor, JudgesMysql) {
+  use_mysql();
+  expect("mysql", kOk, "4 of 100 connections");
+  use_mysql()["innodb_flush_log_at_trx_commit"] = "2";
+  expect("mysql", kCritical, "Set innodb_flush_log_at_trx_commit=1 on the database server.");
+  use_mysql()["slaves_connected"] = "1";
+  expect("mysql", kInfo, "Replication is asynchronous");
+  use_mysql()["rpl_semi_sync_source_enabled"] = "ON";
+  expect("mysql", kWarning, "has fallen back to asynchronous");
+  use_mysql().insert({{"rpl_semi_sync_master_enabled", "ON"},
+                      {"rpl_semi_sync_master_status", "ON"},
+                      {"slaves_connected", "1"}});
+  expect("mysql", kOk, "commits durably");
+  use_mysql().insert({{"wsrep_on", "ON"}, {"wsrep_cluster_size", "2"}});
+  expect("mysql", kWarning, "has 2 of at least 3 nodes");
+  use_mysql();
+  facts.mysql = absl::UnavailableError("too many connections");
+  expect("mysql", kWarning, "A new connection to the database failed: too many connections");
+}
 
 TEST_F(Doctor, JudgesAvailability) {
   expect("availability", kOk, "The leader is m1 (1)");
