@@ -18,11 +18,24 @@ namespace {
 // The connector's callback has no argument for it.
 thread_local GreetingWatcher* current_watcher = nullptr;
 
+constexpr size_t kPacketHeaderBytes = 4;
+
+unsigned uint16_at(std::string_view bytes, size_t at) {
+  return static_cast<uint8_t>(bytes[at]) | static_cast<uint8_t>(bytes[at + 1]) << 8;
+}
+
+// A proxy may pass it on in several segments. Less than a packet if the connection has ended.
+std::optional<std::string> peek_first_packet(int socket, base::Duration timeout) {
+  std::optional<std::string> start = sql::peek_socket(socket, kPacketHeaderBytes, timeout);
+  if (!start || start->size() < kPacketHeaderBytes) return start;
+  const auto packet_bytes = static_cast<int>(kPacketHeaderBytes + uint16_at(*start, 0));
+  return sql::peek_socket(socket, packet_bytes, timeout);
+}
+
 }  // namespace
 
 // The packet is the protocol's HandshakeV10.
 std::optional<bool> greeting_offers_tls(std::string_view bytes) {
-  constexpr size_t kPacketHeaderBytes = 4;
   constexpr char kProtocolVersion = 10;
   constexpr size_t kConnectionIdAndNonceBytes = 4 + 9;
   if (bytes.size() <= kPacketHeaderBytes || bytes[kPacketHeaderBytes] != kProtocolVersion)
@@ -31,9 +44,7 @@ std::optional<bool> greeting_offers_tls(std::string_view bytes) {
   if (end_of_server_version == std::string_view::npos) return std::nullopt;
   const size_t flags_at = end_of_server_version + 1 + kConnectionIdAndNonceBytes;
   if (bytes.size() < flags_at + 2) return std::nullopt;
-  const unsigned flags =
-      static_cast<uint8_t>(bytes[flags_at]) | static_cast<uint8_t>(bytes[flags_at + 1]) << 8;
-  return (flags & CLIENT_SSL) != 0;
+  return (uint16_at(bytes, flags_at) & CLIENT_SSL) != 0;
 }
 
 GreetingWatcher::GreetingWatcher(MYSQL* handle, absl::AnyInvocable<void()> without_tls)
@@ -55,15 +66,15 @@ void GreetingWatcher::stop_watching() {
 // The connector calls this to wait until TCP has connected. The server speaks first, so waiting for
 // its greeting does that too. Returns 0 after the timeout.
 int GreetingWatcher::wait_for_greeting(int socket, char, int timeout_ms) {
-  if (!sql::poll_socket(socket, false, std::chrono::milliseconds(timeout_ms))) {
+  const std::optional<std::string> bytes =
+      peek_first_packet(socket, std::chrono::milliseconds(timeout_ms));
+  if (!bytes) {
     errno = ETIMEDOUT;
     return 0;
   }
-  const std::string bytes = sql::peek_socket(socket);
-  if (bytes.empty())
-    return 1;  // the connection has failed, and the connector tries the next address
+  if (bytes->empty()) return 1;  // it has failed, and the connector tries the next address
   current_watcher->stop_watching();
-  const std::optional<bool> offers_tls = greeting_offers_tls(bytes);
+  const std::optional<bool> offers_tls = greeting_offers_tls(*bytes);
   if (offers_tls.has_value() && !*offers_tls) current_watcher->without_tls_();
   return 1;
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	osexec "os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +19,9 @@ func askForThePassword(connection net.Conn) (received []string) {
 		"and-the-rest\x00caching_sha2_password\x00"
 	for i, packet := range []string{greeting, "\x01\x04"} {
 		header := []byte{byte(len(packet)), 0, 0, byte(2 * i)}
-		if _, err := connection.Write(append(header, packet...)); err != nil {
-			break
+		for part := range slices.Chunk(append(header, packet...), 3) { // as a proxy may split it
+			_, _ = connection.Write(part) // the read fails too
+			time.Sleep(time.Millisecond)
 		}
 		if _, err := io.ReadFull(connection, header); err != nil {
 			break

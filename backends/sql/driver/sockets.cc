@@ -56,7 +56,13 @@ bool poll_socket(int socket, bool sending, base::Duration timeout) {
   return ready != 0;
 }
 
-std::string peek_socket(int socket) {
+std::optional<std::string> peek_socket(int socket, int wanted, base::Duration timeout) {
+  constexpr int kAnyByte = 1;
+  setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &wanted, sizeof wanted);
+  const bool ready = poll_socket(socket, false, timeout);
+  setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &kAnyByte, sizeof kAnyByte);
+  if (!ready) return std::nullopt;
+
   int available = 0;
   if (ioctl(socket, FIONREAD, &available) != 0 || available == 0) return "";
   std::string bytes(static_cast<size_t>(available), '\0');

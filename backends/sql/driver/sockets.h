@@ -47,8 +47,9 @@ inline constexpr base::Duration kResponseGrace = std::chrono::seconds(2);
 // Waits until `socket` can be read, or with `sending` also written. False after `timeout`.
 bool poll_socket(int socket, bool sending, base::Duration timeout);
 
-// The bytes that `socket` has received, which stay unread. Leaves a pending error of it pending.
-std::string peek_socket(int socket);
+// Waits until a TCP socket has `wanted` unread bytes, or has failed or been closed. Returns all its
+// bytes, which stay unread, as does its error. None after `timeout`.
+std::optional<std::string> peek_socket(int socket, int wanted, base::Duration timeout);
 
 // Runs `work` on another thread. If that takes longer than `timeout`, it calls `close`, which must
 // make `work` return, and fails with DeadlineExceeded.
