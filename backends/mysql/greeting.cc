@@ -4,10 +4,10 @@
 
 #include <cerrno>
 #include <chrono>
-#include <cstdint>
 #include <string>
 #include <utility>
 
+#include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "backends/sql/driver/sockets.h"
 
@@ -20,15 +20,11 @@ thread_local GreetingWatcher* current_watcher = nullptr;
 
 constexpr size_t kPacketHeaderBytes = 4;
 
-unsigned uint16_at(std::string_view bytes, size_t at) {
-  return static_cast<uint8_t>(bytes[at]) | static_cast<uint8_t>(bytes[at + 1]) << 8;
-}
-
 // A proxy may pass it on in several segments. Less than a packet if the connection has ended.
 std::optional<std::string> peek_first_packet(int socket, base::Duration timeout) {
   std::optional<std::string> start = sql::peek_socket(socket, kPacketHeaderBytes, timeout);
   if (!start || start->size() < kPacketHeaderBytes) return start;
-  const auto packet_bytes = static_cast<int>(kPacketHeaderBytes + uint16_at(*start, 0));
+  const auto packet_bytes = static_cast<int>(kPacketHeaderBytes + base::load_le16(start->data()));
   return sql::peek_socket(socket, packet_bytes, timeout);
 }
 
@@ -44,7 +40,7 @@ std::optional<bool> greeting_offers_tls(std::string_view bytes) {
   if (end_of_server_version == std::string_view::npos) return std::nullopt;
   const size_t flags_at = end_of_server_version + 1 + kConnectionIdAndNonceBytes;
   if (bytes.size() < flags_at + 2) return std::nullopt;
-  return (uint16_at(bytes, flags_at) & CLIENT_SSL) != 0;
+  return (base::load_le16(&bytes[flags_at]) & CLIENT_SSL) != 0;
 }
 
 GreetingWatcher::GreetingWatcher(MYSQL* handle, absl::AnyInvocable<void()> without_tls)
