@@ -7,7 +7,7 @@ keelson_test(engine_test EXCEPT *CompactionPause*
 
 # Pauses are told from the thread's CPU time, among which the kernel counts what it does for others
 # meanwhile, so these run alone. A sanitizer's time says nothing of them.
-if(NOT KEELSON_SANITIZE AND NOT KEELSON_COVERAGE)
+if(NOT KEELSON_SANITIZE)
   add_test(NAME engine_pauses COMMAND engine_test --gtest_filter=*CompactionPause*)
   set_tests_properties(engine_pauses PROPERTIES RUN_SERIAL TRUE TIMEOUT 300)
 endif()
