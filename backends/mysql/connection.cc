@@ -63,6 +63,15 @@ void set_tls_options(MYSQL* handle, const base::MysqlDsn& dsn, Tls mode) {
   mysql_options(handle, MYSQL_OPT_SSL_KEY, dsn.key_file.c_str());
 }
 
+// Since version 3.4, the connector does not check a name at these two addresses, and checks the
+// issuer only if it is given a CA. But a proxy there can lead to any machine.
+bool would_skip_verification(const base::MysqlDsn& dsn, std::string_view host) {
+  constexpr bool kConnectorTrustsLoopback = MARIADB_PACKAGE_VERSION_ID >= 30400;
+  const bool is_loopback = host == "127.0.0.1" || host == "::1";
+  const bool relies_on_system_roots = dsn.tls == Tls::kVerified && dsn.ca_file.empty();
+  return kConnectorTrustsLoopback && is_loopback && relies_on_system_roots;
+}
+
 // The open connections of this process, as their servers and their IDs there.
 class OwnConnections {
  public:
@@ -127,6 +136,11 @@ absl::Status Connection::connect() {
     return sql::error(sql::kConnectionLost, "the connections are being closed");
   };
   if (sockets->closed()) return closing();
+  if (would_skip_verification(dsn, server.host)) {
+    return sql::error(sql::kConnectionLost,
+                      "a certificate at this address can be verified only with a CA; set tls-ca or "
+                      "--backend-ca-file, or else tls=skip-verify");
+  }
   const bool local = server.port == 0;
   const unsigned protocol = local ? MYSQL_PROTOCOL_SOCKET : MYSQL_PROTOCOL_TCP, off = 0;
   const auto seconds =

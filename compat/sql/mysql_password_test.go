@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"fmt"
 	"io"
 	"net"
 	osexec "os/exec"
@@ -41,7 +42,7 @@ func TestMySQLPasswordIsNotSentInPlaintext(t *testing.T) {
 		listener := harness.MustValue(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))(t)
 		harness.Must(t, listener.SetDeadline(time.Now().Add(harness.Timeout)))
 		command := osexec.CommandContext(t.Context(), harness.MustValue(harness.KeelsonBinary())(t), "bump-revision",
-			"--backend-url=mysql://keelson:s3cret@"+listener.Addr().String()+"/store?"+parameters)
+			fmt.Sprintf("--backend-url=mysql://keelson:s3cret@localhost:%d/store?%s", listener.Addr().(*net.TCPAddr).Port, parameters))
 		harness.Must(t, command.Start())
 		t.Cleanup(func() { _ = command.Wait() }) // it has failed, or the context has killed it
 		connection := harness.MustValue(listener.Accept())(t)

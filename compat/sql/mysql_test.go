@@ -143,6 +143,11 @@ func TestMySQLOverTLS(t *testing.T) {
 	} {
 		harness.Must(t, harness.Expect(strings.Contains(text, wanted), "%q does not say %q", text, wanted))
 	}
+	// Without a CA, Connector/C 3.4 accepted any certificate at 127.0.0.1.
+	for _, host := range []string{"127.0.0.1", "localhost"} {
+		text := refusal(t, strings.Replace(url, "127.0.0.1", host, 1)+"?tls=true", client...)
+		harness.Must(t, harness.Expect(strings.Contains(text, "certificate"), "without a CA, at %s: %s", host, text))
+	}
 }
 
 // The largest batch consists of bytes that all need an escape, under server defaults that would break Keelson's statements.
