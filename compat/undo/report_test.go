@@ -34,6 +34,9 @@ func TestManyWarningsOfAKind(t *testing.T) {
 	if !strings.Contains(text.stderr, "2 more of the kind address_taken") || strings.Count(text.stderr, "warning: service/") != 20 {
 		t.Errorf("it prints\n%s", text.stderr)
 	}
+	if strings.Count(text.stderr, "files of changes") >= len(names) {
+		t.Errorf("it repeats its progress for each object:\n%s", text.stderr)
+	}
 	var plan struct {
 		Steps    []struct{ Action, Resource, Namespace, Name string }
 		Findings []struct {

@@ -39,7 +39,11 @@ absl::Status BackupAccess::open(const FlagValues& flags, bool with_keys, bool ke
 }
 
 void BackupAccess::show_progress(const std::string& what, uint64_t done, uint64_t total) {
-  if (total > 0 && (progress_->due() || done == 0))
+  if (total == 0) return;
+  // An undo repeats a step for each object that it is given.
+  const bool begins_new_step = done == 0 && what != last_step_;
+  last_step_ = what;
+  if (progress_->due() || begins_new_step)
     progress_->show(what + ":" + progress_->bar(done, total));
 }
 

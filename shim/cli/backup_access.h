@@ -39,6 +39,7 @@ class BackupAccess {
   std::string url_;
   std::unique_ptr<objects::ObjectStore> objects_;
   std::optional<ProgressLine> progress_;
+  std::string last_step_;  // of show_progress()
   std::optional<backup::BackupReader> reader_;
 };
 
