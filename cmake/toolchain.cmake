@@ -58,8 +58,10 @@ if(KEELSON_COVERAGE)
   add_compile_options(-fprofile-instr-generate -fcoverage-mapping)
   add_link_options(-fprofile-instr-generate)
   if(NOT KEELSON_FUZZ)
-    # Servers are killed, and run no exit handlers. So all processes of a program count in one mapped file.
-    add_compile_options("SHELL:-mllvm -runtime-counter-relocation" -fprofile-update=atomic -O1)
+    # Servers are killed, and run no exit handlers. So all processes of a program (%m) count in one mapped file (%c).
+    # Its path is compiled in, because some tests start a program without environment variables.
+    add_compile_options("SHELL:-mllvm -runtime-counter-relocation" -fprofile-update=atomic -O1
+                        -fprofile-instr-generate=${CMAKE_BINARY_DIR}/profiles/%m%c.raw)
   endif()
 endif()
 

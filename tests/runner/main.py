@@ -189,8 +189,7 @@ def coverage(arguments: list[str]) -> int:
     """Reports on the lines that the tests have run, even if some have failed: counting slows the servers down."""
     build = steps.ROOT / "build" / COVERAGE_PRESET
     parse("coverage", arguments)  # a usage error must not remove the last profiles
-    # %m names the file after its program, and %c maps it.
-    os.environ["LLVM_PROFILE_FILE"] = str(line_coverage.empty_profile_folder(build) / "%m%c.raw")
+    line_coverage.empty_profile_folder(build)  # cmake/toolchain.cmake makes the programs write there
     status = test("coverage", arguments)
     line_coverage.report(build)
     return status
