@@ -54,18 +54,24 @@ func TestS3WithHighDescriptors(t *testing.T) {
 // TestACrashCanBeRead follows docs/operating/crashes.md.
 func TestACrashCanBeRead(t *testing.T) {
 	t.Parallel()
-	server := startInstalled(t, "etcd", harness.Options{Before: []string{"prlimit", "--core=0"}})
+	checkCrashReport(t, runtime.GOARCH, filepath.Join(Unpack(t, runtime.GOARCH), "etcd"))
+}
+
+func checkCrashReport(t *testing.T, architecture, program string, emulator ...string) {
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Binary: program,
+		Before: append([]string{"prlimit", "--core=0"}, emulator...)})
 	harness.MustValue(harness.Connect(t, server).Put(t.Context(), "secret key", "secret value"))(t)
 	harness.Must(t, syscall.Tgkill(server.Pid(), server.Pid(), syscall.SIGSEGV))
 	<-server.Exited()
 	report := server.Log()
 	server.Kill()
-	expected := regexp.MustCompile(`(?s)\nkeelson \S+ \(commit \S+\) crashed with SIGSEGV in thread etcd\n.* keelson::main::`)
+	thread := filepath.Base(append(emulator, program)[0])
+	expected := regexp.MustCompile(`(?s)\nkeelson \S+ \(commit \S+\) crashed with SIGSEGV in thread ` + thread + `\n.* keelson::main::`)
 	if !expected.MatchString(report) || strings.Contains(report, "secret") {
 		t.Fatalf("the log is\n%s", report)
 	}
 
-	release := strings.TrimSuffix(File(t, runtime.GOARCH), ".tar.gz")
+	release := strings.TrimSuffix(File(t, architecture), ".tar.gz")
 	places := strings.NewReplacer("keelson-VERSION-linux-amd64", release, "crash.txt", harness.TempFile(t, "crash.txt", report))
 	script := places.Replace(harness.DocumentedCommands(t, "crashes.md", "Files and lines")[0])
 	if lines := harness.Execute(t, "bash", "-eo", "pipefail", "-c", script); !regexp.MustCompile(`shim/main/main\.cc:[1-9]`).MatchString(lines) {
@@ -76,9 +82,15 @@ func TestACrashCanBeRead(t *testing.T) {
 // The kernel drops the signals that process 1 sends itself, so it served for another 3 s, until the report's timer ended it.
 func TestACrashEndsProcess1ByItself(t *testing.T) {
 	t.Parallel()
-	server := startInstalled(t, "etcd", harness.Options{Before: []string{"prlimit", "--core=0", "unshare", "--pid", "--kill-child", "--mount-proc"}})
+	withoutTheTimer := []string{"env", "--block-signal=ALRM"}
+	asProcess1 := []string{"prlimit", "--core=0", "unshare", "--pid", "--kill-child", "--mount-proc"}
+	server := startInstalled(t, "etcd", harness.Options{Before: append(asProcess1, withoutTheTimer...)})
 	harness.Execute(t, "pkill", "-ABRT", "--parent", fmt.Sprint(server.Pid()))
-	<-server.Exited()
+	select {
+	case <-server.Exited():
+	case <-time.After(harness.Timeout):
+		t.Fatalf("it goes on after\n%s", server.Log())
+	}
 	if ending := server.Ending(); !strings.Contains(ending, "segmentation fault") || !strings.Contains(server.Log(), "crashed with SIGABRT") {
 		t.Errorf("it ends with %s, and logs\n%s", ending, server.Log())
 	}
