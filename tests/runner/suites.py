@@ -176,7 +176,7 @@ SUITES = [
         Selection("conformance", _only(BACKENDS), arm64=True),
         Selection("packaging", _only("Arm64")),
         Selection("archive", _only("Arm64")))),
-    Suite("fresh", 2600, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
+    Suite("fresh", 2000, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
           prove_only=True),
 ]
 BY_NAME = {suite.name: suite for suite in SUITES}
