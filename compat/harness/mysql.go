@@ -211,7 +211,9 @@ func (m *MySQLServer) NewProxy() (*Proxy, error) { return newProxy(m.Port, true)
 func (m *MySQLServer) client(program, input string, arguments ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	command := exec.CommandContext(ctx, program, append([]string{"--no-defaults", "--user=root", "--socket=" + m.Socket()}, arguments...)...)
+	// Since 11.4, the client requires TLS by default, even on a socket.
+	options := []string{"--no-defaults", "--skip-ssl", "--user=root", "--socket=" + m.Socket()}
+	command := exec.CommandContext(ctx, program, append(options, arguments...)...)
 	command.Stdin = strings.NewReader(input)
 	out, err := command.CombinedOutput()
 	if err != nil {

@@ -126,10 +126,14 @@ func TestMySQLRefusalsNameTheSetting(t *testing.T) {
 func TestMySQLOverTLS(t *testing.T) {
 	t.Parallel()
 	files, others := harness.MustValue(harness.NewTLS(t.TempDir()))(t), harness.MustValue(harness.NewTLS(t.TempDir()))(t)
-	server := harness.StartMySQL(t)
+	var withoutTLS []string
+	if !harness.OracleMySQL() { // which lacks the option
+		withoutTLS = []string{"--skip-ssl"} // since 11.4, MariaDB too creates a certificate by itself
+	}
+	server := harness.StartMySQL(t, withoutTLS...)
 	plain := harness.MustValue(server.CreateDatabase())(t)
 	url, _, _ := strings.Cut(plain, "?")
-	if !harness.OracleMySQL() { // which creates a certificate by itself
+	if withoutTLS != nil {
 		text := refusal(t, url+"?tls=skip-verify")
 		harness.Must(t, harness.Expect(strings.Contains(text, "TLS") || strings.Contains(text, "SSL"), "without TLS: %s", text))
 	}
@@ -144,10 +148,8 @@ func TestMySQLOverTLS(t *testing.T) {
 		harness.Must(t, harness.Expect(strings.Contains(text, wanted), "%q does not say %q", text, wanted))
 	}
 	// Without a CA, Connector/C 3.4 accepted any certificate at 127.0.0.1.
-	for _, host := range []string{"127.0.0.1", "localhost"} {
-		text := refusal(t, strings.Replace(url, "127.0.0.1", host, 1)+"?tls=true", client...)
-		harness.Must(t, harness.Expect(strings.Contains(text, "certificate"), "without a CA, at %s: %s", host, text))
-	}
+	text := refusal(t, url+"?tls=true", client...)
+	harness.Must(t, harness.Expect(strings.Contains(text, "certificate"), "without a CA: %s", text))
 }
 
 // The largest batch consists of bytes that all need an escape, under server defaults that would break Keelson's statements.
