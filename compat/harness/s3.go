@@ -2,6 +2,7 @@ package harness
 
 import (
 	"encoding/xml"
+	"errors"
 	"net/http"
 	"net/url"
 	"os"
@@ -124,9 +125,15 @@ func (s *S3) getXML(query url.Values, page any) {
 	}
 }
 
-func (s *S3) mustCall(method, key string, query url.Values, body []byte) []byte {
+// mustCall repeats a request after an internal error. moto fails a listing if an object is deleted meanwhile.
+func (s *S3) mustCall(method, key string, query url.Values, body []byte) (response []byte) {
 	s.t.Helper()
-	response, err := s.call(method, key, query, body)
-	Must(s.t, err)
+	Eventually(s.t, func() (err error) {
+		response, err = s.call(method, key, query, body)
+		if errors.Is(err, errS3Internal) {
+			return err
+		}
+		return Permanent(err)
+	})
 	return response
 }

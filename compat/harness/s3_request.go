@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -35,11 +36,16 @@ func (s *S3) call(method, key string, query url.Values, body []byte) ([]byte, er
 	}
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode == http.StatusInternalServerError {
+		return content, fmt.Errorf("%s %s: %w: %s", method, request.URL, errS3Internal, content)
+	}
 	if err == nil && response.StatusCode/100 != 2 {
 		err = fmt.Errorf("%s %s: %s: %s", method, request.URL, response.Status, content)
 	}
 	return content, err
 }
+
+var errS3Internal = errors.New("500 Internal Server Error")
 
 // signS3 adds the headers of AWS Signature Version 4.
 func signS3(request *http.Request, body []byte) {
