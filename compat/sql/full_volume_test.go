@@ -50,14 +50,24 @@ func (s *onVolume) put(prefix string, count, keyBytes, valueBytes int) error {
 	return err
 }
 
-// fill writes until each writer gets NOSPACE. Of many at once, the log may refuse some before the alarm.
+// fill writes until each writer gets NOSPACE. The log may refuse a write before the alarm, if a checkpoint or the other
+// writers take the space after it was admitted.
 func (s *onVolume) fill(writers, count, keyBytes, valueBytes int) {
+	allowedRefusals := 1
+	if writers > 1 {
+		allowedRefusals = 1000
+	}
 	errs := make([]error, writers)
 	var group sync.WaitGroup
 	for writer := range writers {
 		group.Go(func() {
-			for i := 0; errs[writer] == nil || writers > 1 && errors.Is(errs[writer], rpctypes.ErrNoLeader) && i < 1000; i++ {
+			for i, refusals := 0, 0; refusals <= allowedRefusals; i++ {
 				errs[writer] = s.put(fmt.Sprintf("/old/%d/%d", writer, i), count, keyBytes, valueBytes)
+				if errors.Is(errs[writer], rpctypes.ErrNoLeader) {
+					refusals++
+				} else if errs[writer] != nil {
+					return
+				}
 			}
 		})
 	}
