@@ -48,7 +48,7 @@ func TestArm64(t *testing.T) {
 			putAndGet(t, harness.Start(t, harness.Options{Kind: kind, TLS: files, Binary: server, Before: emulator}))
 		})
 	}
-	t.Run("crash", func(t *testing.T) { checkCrashReport(t, "arm64", server, emulator...) })
+	t.Run("crash", func(t *testing.T) { readCrashReport(t, "arm64", server, emulator...) })
 }
 
 func putAndGet(t *testing.T, server *harness.Server) {

@@ -51,13 +51,17 @@ func TestS3WithHighDescriptors(t *testing.T) {
 	}
 }
 
-// TestACrashCanBeRead follows docs/operating/crashes.md.
 func TestACrashCanBeRead(t *testing.T) {
 	t.Parallel()
-	checkCrashReport(t, runtime.GOARCH, filepath.Join(Unpack(t, runtime.GOARCH), "etcd"))
+	report := readCrashReport(t, runtime.GOARCH, filepath.Join(Unpack(t, runtime.GOARCH), "etcd"))
+	if !regexp.MustCompile(`(?s) in thread etcd\n.* keelson::main::`).MatchString(report) {
+		t.Errorf("the log is\n%s", report)
+	}
 }
 
-func checkCrashReport(t *testing.T, architecture, program string, emulator ...string) {
+// readCrashReport crashes a server, follows docs/operating/crashes.md, and returns the server's log. Under qemu-user the
+// report names no functions, because /proc shows no emulated code as executable.
+func readCrashReport(t *testing.T, architecture, program string, emulator ...string) string {
 	server := harness.Start(t, harness.Options{Kind: harness.Native, Binary: program,
 		Before: append([]string{"prlimit", "--core=0"}, emulator...)})
 	harness.MustValue(harness.Connect(t, server).Put(t.Context(), "secret key", "secret value"))(t)
@@ -65,8 +69,7 @@ func checkCrashReport(t *testing.T, architecture, program string, emulator ...st
 	<-server.Exited()
 	report := server.Log()
 	server.Kill()
-	thread := filepath.Base(append(emulator, program)[0])
-	expected := regexp.MustCompile(`(?s)\nkeelson \S+ \(commit \S+\) crashed with SIGSEGV in thread ` + thread + `\n.* keelson::main::`)
+	expected := regexp.MustCompile(`\nkeelson \S+ \(commit \S+\) crashed with SIGSEGV in thread `)
 	if !expected.MatchString(report) || strings.Contains(report, "secret") {
 		t.Fatalf("the log is\n%s", report)
 	}
@@ -77,6 +80,7 @@ func checkCrashReport(t *testing.T, architecture, program string, emulator ...st
 	if lines := harness.Execute(t, "bash", "-eo", "pipefail", "-c", script); !regexp.MustCompile(`shim/main/main\.cc:[1-9]`).MatchString(lines) {
 		t.Errorf("%s prints\n%s", script, lines)
 	}
+	return report
 }
 
 // The kernel drops the signals that process 1 sends itself, so it served for another 3 s, until the report's timer ended it.
