@@ -79,6 +79,7 @@ struct LogEntry {
 
 enum class AppendFailure {
   kRefused,  // it is not in the log, and never will be
+  kNoSpace,  // likewise, because the disk is almost full; smaller proposals may still fit
   kUnknown,  // it may have been committed, or may still be; the store does not retry it
 };
 

@@ -254,8 +254,9 @@ absl::Status SqliteSession::append_open(const sql::Append& batch, sql::Position&
   KEELSON_RETURN_IF_ERROR(begin_write("appending to the log"));
   if (shared_.reserve != nullptr &&
       !has_room_for(shared_.reserve->room(), std::ssize(batch.commands))) {
-    return sql::error(sql::kNoWrites,
-                      "the disk is full, except for the room to delete and compact");
+    return sql::error(
+        sql::kOnlyReserveLeft,
+        "the disk is almost full, so large writes do not fit; delete and compact, or grow it");
   }
   sql::Position head;
   absl::Status error =

@@ -50,24 +50,14 @@ func (s *onVolume) put(prefix string, count, keyBytes, valueBytes int) error {
 	return err
 }
 
-// fill writes until each writer gets NOSPACE. The log may refuse a write before the alarm, if a checkpoint or the other
-// writers take the space after it was admitted.
+// fill writes until each writer gets NOSPACE. Of many at once, the log may refuse some before the alarm.
 func (s *onVolume) fill(writers, count, keyBytes, valueBytes int) {
-	allowedRefusals := 1
-	if writers > 1 {
-		allowedRefusals = 1000
-	}
 	errs := make([]error, writers)
 	var group sync.WaitGroup
 	for writer := range writers {
 		group.Go(func() {
-			for i, refusals := 0, 0; refusals <= allowedRefusals; i++ {
+			for i := 0; errs[writer] == nil || writers > 1 && errors.Is(errs[writer], rpctypes.ErrNoLeader) && i < 1000; i++ {
 				errs[writer] = s.put(fmt.Sprintf("/old/%d/%d", writer, i), count, keyBytes, valueBytes)
-				if errors.Is(errs[writer], rpctypes.ErrNoLeader) {
-					refusals++
-				} else if errs[writer] != nil {
-					return
-				}
 			}
 		})
 	}
@@ -98,6 +88,7 @@ func TestSQLiteRecoversFromFillingItsVolume(t *testing.T) {
 	}{
 		{"large values", 80, 1, 1, 10, 200_000, false, nil},
 		{"a tiny volume", 12, 1, 1, 10, 50_000, true, nil},
+		{"values that do not fit before the alarm", 20, 1, 1, 10, 1_400_000, false, nil},
 		{"long keys", 100, 1, 100, 1000, 0, false, nil},
 		{"many writers", 100, 64, 1, 10, 1_400_000, false, nil},
 		{"encryption", 80, 1, 100, 10, 2100, true, []string{"--encryption-config=" + keys}},

@@ -14,6 +14,8 @@ inline constexpr absl::StatusCode kConnectionLost = absl::StatusCode::kUnavailab
 inline constexpr absl::StatusCode kConflict = absl::StatusCode::kAborted;
 // The database is full or read-only, but serves reads.
 inline constexpr absl::StatusCode kNoWrites = absl::StatusCode::kResourceExhausted;
+// An append was refused because it would take the disk space that deletes and compactions need.
+inline constexpr absl::StatusCode kOnlyReserveLeft = absl::StatusCode::kOutOfRange;
 // The writer's keyring is outdated (keyring_fence.h).
 inline constexpr absl::StatusCode kStaleKeyring = absl::StatusCode::kPermissionDenied;
 // Anything else, such as missing privileges or a missing table.

@@ -72,8 +72,10 @@ void LogWriter::reject(const absl::Status& status) {
     KEELSON_LOG(env_.logger, kError, "the database rejects writes", {"error", text});
   }
   deps_.listener.on_committed({});  // the database responds, so the log is not stuck
-  deps_.in_flight.fail(AppendFailure::kRefused);
-  no_writes_ = no_writes_ || status.code() == kNoWrites;
+  const bool only_reserve_left = status.code() == kOnlyReserveLeft;
+  deps_.in_flight.fail(only_reserve_left ? AppendFailure::kNoSpace : AppendFailure::kRefused);
+  // Lease renewals may have been in the batch, so leases are extended in both cases.
+  if (only_reserve_left || status.code() == kNoWrites) no_writes_ = true;
 }
 
 absl::Status LogWriter::resolve(Session& session) {

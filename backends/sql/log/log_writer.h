@@ -35,7 +35,7 @@ class LogWriter {
   absl::Status append_next(Session& session);
   // Finds the outcome of the batch in flight. REQUIRES: there is one.
   absl::Status resolve(Session& session);
-  // Whether an append has failed with kNoWrites since the last call.
+  // Whether an append has failed with kNoWrites or kOnlyReserveLeft since the last call.
   bool take_no_writes() { return std::exchange(no_writes_, false); }
 
  private:

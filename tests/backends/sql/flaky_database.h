@@ -27,6 +27,7 @@ struct Faults {
   std::atomic<bool> freeze_at_append{false};  // the next append sets `frozen`
   std::atomic<bool> leave{false};  // becomes unreachable at the first connection that is cut
   std::atomic<int> refused{0};     // so many appends are, as by a role without rights
+  std::atomic<int> too_large{0};   // so many appends would take the disk's reserve
   // Of the other writes, the one with this number loses a conflict, as against another Galera node.
   std::atomic<int> conflict_at{0};
   // Every lock of the log's head loses a conflict, as while another Galera node appends steadily.
@@ -114,6 +115,10 @@ class FlakyDatabase::Flaky final : public sql::ForwardingSession {
     if (database_.faults_.refused > 0) {
       --database_.faults_.refused;
       return sql::error(sql::kRejected, "permission denied");
+    }
+    if (database_.faults_.too_large > 0) {
+      --database_.faults_.too_large;
+      return sql::error(sql::kOnlyReserveLeft, "the disk is full");
     }
     absl::StatusOr<sql::Position> after = inner_->append(batch);
     if (database_.strikes(database_.faults_.behind)) return cut();

@@ -2,6 +2,9 @@
 // connection: reads failed too, and the log told of a new connection ten times a second.
 #include <gtest/gtest.h>
 
+#include <future>
+#include <utility>
+
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/server_harness.h"
 #include "tests/backends/sql/sql_harness.h"
@@ -28,6 +31,43 @@ TEST(NoWrites, AreRefusedWhileReadsGoOn) {
   one.faults.no_writes = false;
   EXPECT_TRUE(eventually([&] { return one.put("d") == model::Error::kNone; }));
   EXPECT_EQ(one.keys(/*serializable=*/false), 2);
+}
+
+model::Error delete_key(Server& server, std::string_view key) {
+  model::DeleteRangeRequest request;
+  request.key = key;
+  model::Command command;
+  command.body = request;
+  std::promise<model::Error> response;
+  server.running->store().propose(
+      std::move(command), [&](const model::Reply& reply) { response.set_value(reply.error); });
+  return response.get_future().get();
+}
+
+// A write that the store had admitted, but that did not fit, failed with "no leader".
+TEST(NoWrites, APutThatDidNotFitGetsNoSpaceWithoutAnAlarm) {
+  Machine machine;
+  SharedFile shared(machine);
+  Server one(machine, shared, "one");
+  ASSERT_OK(one.start());
+  ASSERT_EQ(one.put("a"), model::Error::kNone);
+  one.faults.too_large = 1;
+  EXPECT_EQ(one.put("b"), model::Error::kNoSpace);
+  EXPECT_EQ(one.put("c"), model::Error::kNone);
+  EXPECT_TRUE(one.running->store().status().alarms.empty());
+  EXPECT_EQ(one.get("b"), "");
+}
+
+TEST(NoWrites, ADeleteThatDidNotFitCanBeRepeated) {
+  Machine machine;
+  SharedFile shared(machine);
+  Server one(machine, shared, "one");
+  ASSERT_OK(one.start());
+  ASSERT_EQ(one.put("a"), model::Error::kNone);
+  one.faults.too_large = 1;
+  EXPECT_EQ(delete_key(one, "a"), model::Error::kNoLeader);
+  EXPECT_EQ(delete_key(one, "a"), model::Error::kNone);
+  EXPECT_EQ(one.get("a"), "");
 }
 
 TEST(NoWrites, AServerStartsAndServesReads) {

@@ -9,12 +9,27 @@
 #include "api/base/seconds.h"
 #include "backends/contract/formats/request_ids.h"
 #include "backends/state/engine/command_codec.h"
+#include "backends/state/store/write/quota.h"
 
 namespace keelson::store {
 namespace {
 
 void respond(base::Done<model::Reply>& done, model::Error error) {
   std::move(done)(model::Reply::failed(error));
+}
+
+model::Error error_of(backends::AppendFailure why, const model::Command& command, bool stopped) {
+  switch (why) {
+    case backends::AppendFailure::kRefused:
+      return model::Error::kNoLeader;
+    case backends::AppendFailure::kNoSpace:
+      // This raises no alarm, which would also stop the smaller writes that still fit.
+      // A delete is refused only with the rest of its batch, so its client should try again.
+      return space_cost(command) > 0 ? model::Error::kNoSpace : model::Error::kNoLeader;
+    case backends::AppendFailure::kUnknown:
+      break;
+  }
+  return stopped ? model::Error::kStopped : model::Error::kTimeout;
 }
 
 }  // namespace
@@ -76,7 +91,7 @@ void Proposals::count_and_fail(Pending& pending, base::MonotonicTime now, model:
 
 void Proposals::fail(std::span<const backends::ProposalId> proposals, backends::AppendFailure why) {
   // A log also refuses the proposals that queue up while an append is stuck.
-  if (why != backends::AppendFailure::kRefused) on_log_progress();
+  if (why == backends::AppendFailure::kUnknown) on_log_progress();
   std::vector<Pending> failed;
   {
     PendingTable::Taker taker = pending_.taker();
@@ -84,11 +99,10 @@ void Proposals::fail(std::span<const backends::ProposalId> proposals, backends::
       if (std::optional<Pending> own = taker.take(id)) failed.push_back(std::move(*own));
     }
   }
-  const model::Error error = why == backends::AppendFailure::kRefused ? model::Error::kNoLeader
-                             : member_.stopped()                      ? model::Error::kStopped
-                                                                      : model::Error::kTimeout;
+  const bool stopped = member_.stopped();
   const base::MonotonicTime now = env_.clock.now();
-  for (Pending& pending : failed) count_and_fail(pending, now, error);
+  for (Pending& pending : failed)
+    count_and_fail(pending, now, error_of(why, pending.command, stopped));
 }
 
 void Proposals::expire(base::MonotonicTime now) {

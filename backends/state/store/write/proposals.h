@@ -2,7 +2,7 @@
 //
 // Whoever takes a proposal out of the table responds to it, so that happens exactly once:
 //   - committed: the listener takes it, and the Applier responds;
-//   - refused by the log: kNoLeader, and it has had no effect;
+//   - refused by the log: kNoLeader, or kNoSpace if it did not fit, and it has had no effect;
 //   - outcome unknown, or none within the request timeout: kTimeout, and it may still take effect;
 //   - the store stops: kStopped, likewise.
 // kRequestTooLarge and kRequestTooManyRequests come at once, without an append.
