@@ -138,8 +138,8 @@ absl::Status Connection::connect() {
   if (sockets->closed()) return closing();
   if (would_skip_verification(dsn, server.host)) {
     return sql::error(sql::kConnectionLost,
-                      "a certificate at this address can be verified only with a CA; set tls-ca or "
-                      "--backend-ca-file, or else tls=skip-verify");
+                      "a certificate at this address can be verified only with a CA; write "
+                      "localhost as the host, or set tls-ca or --backend-ca-file");
   }
   const bool local = server.port == 0;
   const unsigned protocol = local ? MYSQL_PROTOCOL_SOCKET : MYSQL_PROTOCOL_TCP, off = 0;

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"crypto/x509/pkix"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -150,6 +151,29 @@ func TestMySQLOverTLS(t *testing.T) {
 	// Without a CA, Connector/C 3.4 accepted any certificate at 127.0.0.1.
 	text := refusal(t, url+"?tls=true", client...)
 	harness.Must(t, harness.Expect(strings.Contains(text, "certificate"), "without a CA: %s", text))
+}
+
+// The manual recommends this host, because Connector/C 3.4 checks no name at 127.0.0.1.
+func TestMySQLVerifiesTheCertificateAtLocalhost(t *testing.T) {
+	t.Parallel()
+	files, others := harness.MustValue(harness.NewTLS(t.TempDir()))(t), harness.MustValue(harness.NewTLS(t.TempDir()))(t)
+	server := harness.StartMySQL(t)
+	url, _, _ := strings.Cut(harness.MustValue(server.CreateDatabase())(t), "?")
+	url = strings.Replace(url, "127.0.0.1", "localhost", 1)
+	trusting := func(authority *harness.TLS) []string {
+		return []string{"--backend-ca-file=" + authority.CAFile, "--backend-cert-file=" + files.ClientCert, "--backend-key-file=" + files.ClientKey}
+	}
+	harness.Must(t, server.UseTLS(files))
+	harness.Must(t, harness.Start(t, harness.Options{Kind: harness.MySQL, Database: url, Flags: trusting(files)}).Stop())
+	text := refusal(t, url, trusting(others)...)
+	harness.Must(t, harness.Expect(strings.Contains(text, "certificate"), "with another CA: %s", text))
+
+	misnamed := harness.MustValue(files.Issue(pkix.Name{CommonName: "db.example"}, "db.example"))(t)
+	server.Options = append(server.Options, "--ssl-cert="+misnamed.Cert, "--ssl-key="+misnamed.Key)
+	harness.Must(t, server.Restart())
+	text = strings.ToLower(refusal(t, url, trusting(files)...))
+	isAboutTheName := strings.Contains(text, "certificate") || strings.Contains(text, "hostname")
+	harness.Must(t, harness.Expect(isAboutTheName, "with another name: %s", text))
 }
 
 // The largest batch consists of bytes that all need an escape, under server defaults that would break Keelson's statements.
