@@ -36,13 +36,14 @@ func (s *S3) call(method, key string, query url.Values, body []byte) ([]byte, er
 	}
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
-	if err == nil && response.StatusCode == http.StatusInternalServerError {
-		return content, fmt.Errorf("%s %s: %w: %s", method, request.URL, errS3Internal, content)
+	if err != nil || response.StatusCode/100 == 2 {
+		return content, err
 	}
-	if err == nil && response.StatusCode/100 != 2 {
-		err = fmt.Errorf("%s %s: %s: %s", method, request.URL, response.Status, content)
+	cause := errors.New(response.Status)
+	if response.StatusCode == http.StatusInternalServerError {
+		cause = errS3Internal
 	}
-	return content, err
+	return content, fmt.Errorf("%s %s: %w: %s", method, request.URL, cause, content)
 }
 
 var errS3Internal = errors.New("500 Internal Server Error")
