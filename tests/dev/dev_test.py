@@ -255,6 +255,20 @@ class Scripts(InFolder):
                 self.assertEqual(expected, status, os_release)
                 self.assertRegex(messages, r"Install them as root:\n  \S+/deploy/install_packages g\+\+ ")
 
+    def test_a_checkout_behind_a_link_is_configured_by_its_real_path(self) -> None:
+        """The linters failed there, because the compile commands named files outside the checkout."""
+        real = self.folder.resolve() / "real"
+        (real / "cmake").mkdir(parents=True)
+        (real / "build/release").mkdir(parents=True)
+        (real / "CMakePresets.json").touch()
+        shutil.copy(ROOT / "cmake/build", real / "cmake")
+        (self.folder / "link").symlink_to(real)
+        (self.folder / "cmake").write_text('#!/bin/sh\necho "$PWD" >&2\n')
+        (self.folder / "cmake").chmod(0o755)
+        done = subprocess.run([self.folder / "link/cmake/build", "release"], capture_output=True, text=True, check=True,
+                              env={"PATH": f"{self.folder}:{os.environ['PATH']}"})
+        self.assertEqual({str(real)}, set(done.stderr.split()))
+
     def dev_package(self, own: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a copy of ./dev on a machine of that architecture, where CPack names the package after its preset."""
         scripts = {"dev": (ROOT / "dev").read_text(), "deploy/install_packages": "#!/bin/sh", "cmake/build": "#!/bin/sh",
