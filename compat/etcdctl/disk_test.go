@@ -54,10 +54,13 @@ func onDisk(t *testing.T, kind harness.Kind, system string, size int64) *side {
 	return s
 }
 
+// disk is the path of the disk of onDisk, while its server runs.
+func (s *side) disk() string { return fmt.Sprintf("/proc/%d/root%s", s.server.Pid(), s.server.DataDir) }
+
 // leave fills the disk of onDisk with somebody else's file but for so many bytes.
 func (s *side) leave(t *testing.T, bytes int64) {
 	t.Helper()
-	disk := fmt.Sprintf("/proc/%d/root%s", s.server.Pid(), s.server.DataDir)
+	disk := s.disk()
 	var info syscall.Statfs_t
 	harness.Must(t, syscall.Statfs(disk, &info))
 	others, err := os.Create(filepath.Join(disk, "others"))
@@ -72,6 +75,19 @@ func (s *side) leave(t *testing.T, bytes int64) {
 	}
 }
 
+// fillDisk appends to the file until its disk is full.
+func fillDisk(t *testing.T, file *os.File) {
+	t.Helper()
+	zeros := make([]byte, mib)
+	for {
+		_, err := file.Write(zeros)
+		if errors.Is(err, syscall.ENOSPC) {
+			return
+		}
+		harness.Must(t, err)
+	}
+}
+
 // ext3 has no fallocate: the log meets the full disk in a write, which is final. The process says why it ends, and
 // the next one has all that was acknowledged.
 func TestAFullDiskThatCannotBeReserved(t *testing.T) {
@@ -83,13 +99,15 @@ func TestAFullDiskThatCannotBeReserved(t *testing.T) {
 		_, err := c.Put(t.Context(), fmt.Sprintf("k%d", i), value)
 		harness.Must(t, err)
 	}
-	s.leave(t, 0)
+	others := harness.MustValue(os.Create(filepath.Join(s.disk(), "others")))(t)
 	// Unlike puts, deletes are admitted whatever the space, and their keys fill the log.
 	for range 200 {
+		fillDisk(t, others) // each time, or a server that keeps up gets by with the space of its old segments
 		if _, err := c.Delete(t.Context(), value); err != nil {
 			break
 		}
 	}
+	harness.Must(t, others.Close())
 	select {
 	case <-s.server.Exited():
 	case <-time.After(20 * time.Second):
