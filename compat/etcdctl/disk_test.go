@@ -75,19 +75,6 @@ func (s *side) leave(t *testing.T, bytes int64) {
 	}
 }
 
-// fillDisk appends to the file until its disk is full.
-func fillDisk(t *testing.T, file *os.File) {
-	t.Helper()
-	zeros := make([]byte, mib)
-	for {
-		_, err := file.Write(zeros)
-		if errors.Is(err, syscall.ENOSPC) {
-			return
-		}
-		harness.Must(t, err)
-	}
-}
-
 // ext3 has no fallocate: the log meets the full disk in a write, which is final. The process says why it ends, and
 // the next one has all that was acknowledged.
 func TestAFullDiskThatCannotBeReserved(t *testing.T) {
@@ -102,7 +89,8 @@ func TestAFullDiskThatCannotBeReserved(t *testing.T) {
 	others := harness.MustValue(os.Create(filepath.Join(s.disk(), "others")))(t)
 	// Unlike puts, deletes are admitted whatever the space, and their keys fill the log.
 	for range 200 {
-		fillDisk(t, others) // each time, or a server that keeps up gets by with the space of its old segments
+		// Each time, or a server that keeps up gets by with the space of its old segments.
+		harness.Must(t, harness.WriteUntilFull(others))
 		if _, err := c.Delete(t.Context(), value); err != nil {
 			break
 		}

@@ -33,6 +33,12 @@ func (s *Server) FillDisk() error {
 		return err
 	}
 	defer file.Close()
+	return WriteUntilFull(file)
+}
+
+// WriteUntilFull extends the file until its disk has no free space.
+func WriteUntilFull(file *os.File) error {
+	var err error
 	for chunk := make([]byte, 64<<10); err == nil; {
 		_, err = file.Write(chunk)
 	}
