@@ -2,9 +2,6 @@
 // connection: reads failed too, and the log told of a new connection ten times a second.
 #include <gtest/gtest.h>
 
-#include <future>
-#include <utility>
-
 #include "tests/backends/sql/flaky_database.h"
 #include "tests/backends/sql/server_harness.h"
 #include "tests/backends/sql/sql_harness.h"
@@ -33,17 +30,6 @@ TEST(NoWrites, AreRefusedWhileReadsGoOn) {
   EXPECT_EQ(one.keys(/*serializable=*/false), 2);
 }
 
-model::Error delete_key(Server& server, std::string_view key) {
-  model::DeleteRangeRequest request;
-  request.key = key;
-  model::Command command;
-  command.body = request;
-  std::promise<model::Error> response;
-  server.running->store().propose(
-      std::move(command), [&](const model::Reply& reply) { response.set_value(reply.error); });
-  return response.get_future().get();
-}
-
 // A write that the store had admitted, but that did not fit, failed with "no leader".
 TEST(NoWrites, APutThatDidNotFitGetsNoSpaceWithoutAnAlarm) {
   Machine machine;
@@ -65,8 +51,8 @@ TEST(NoWrites, ADeleteThatDidNotFitCanBeRepeated) {
   ASSERT_OK(one.start());
   ASSERT_EQ(one.put("a"), model::Error::kNone);
   one.faults.too_large = 1;
-  EXPECT_EQ(delete_key(one, "a"), model::Error::kNoLeader);
-  EXPECT_EQ(delete_key(one, "a"), model::Error::kNone);
+  EXPECT_EQ(one.delete_key("a"), model::Error::kNoLeader);
+  EXPECT_EQ(one.delete_key("a"), model::Error::kNone);
   EXPECT_EQ(one.get("a"), "");
 }
 

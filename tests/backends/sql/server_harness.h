@@ -75,6 +75,16 @@ struct Server {
     put.key = std::string_view(*command.storage).substr(0, key.size());
     put.value = std::string_view(*command.storage).substr(key.size());
     command.body = put;
+    return propose(std::move(command));
+  }
+  model::Error delete_key(const std::string& key) {
+    model::DeleteRangeRequest request;
+    request.key = key;
+    model::Command command;
+    command.body = request;
+    return propose(std::move(command));
+  }
+  model::Error propose(model::Command command) {
     std::promise<model::Error> answer;
     running->store().propose(std::move(command),
                              [&](model::Reply reply) { answer.set_value(reply.error); });
