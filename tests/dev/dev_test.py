@@ -17,8 +17,8 @@ from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "runner"))
-counts, main, modules, sanitizers, suites = map(importlib.import_module,
-                                                ("counts", "main", "modules", "sanitizers", "suites"))
+counts, lint_cache, main, modules, sanitizers, suites = map(
+    importlib.import_module, ("counts", "lint_cache", "main", "modules", "sanitizers", "suites"))
 
 
 def go_events(*events):
@@ -304,6 +304,18 @@ class Scripts(InFolder):
             self.assertEqual(status, done.returncode)
             self.assertIn("-Wunused-variable", done.stderr)
         self.assertIn("\ncache_miss\t1\n", subprocess.check_output(["ccache", "--print-stats"], env=env, text=True))
+
+
+class LintCache(unittest.TestCase):
+    INSTALLED = "clang-19\t1:19.1.7-3\nclang-tidy-19\t1:19.1.7-3\nlibssl-dev:amd64\t3.0.17-1\n"
+
+    def test_the_linters_and_the_headers_decide(self) -> None:
+        self.assertEqual(self.INSTALLED.splitlines(), lint_cache.packages_that_decide(self.INSTALLED))
+
+    def test_other_packages_keep_the_results(self) -> None:
+        """Otherwise clang-tidy reads every source twice on a new machine, and CI runs out of time."""
+        others = "clang-format-14\t1:14.0.6-12\nlibclang-cpp14\t1:14.0.6-12\nlibremoved-dev\t\npython3-venv\t3.11.2-1\n"
+        self.assertEqual(self.INSTALLED.splitlines(), lint_cache.packages_that_decide(self.INSTALLED + others))
 
 
 if __name__ == "__main__":

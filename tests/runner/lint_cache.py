@@ -10,13 +10,25 @@ from steps import CACHE, ROOT
 
 FOLDER = CACHE / "lint"
 _INCLUDE = re.compile(rb'^\s*#\s*include "([^"]+)"', re.MULTILINE)
+_LINTER_OR_HEADERS = re.compile(r"^(?:clang-19|clang-tidy-19|lib\S+-dev)(?::\w+)?\t.+", re.MULTILINE)
+
+
+def packages_that_decide(listing: str) -> list[str]:
+    """The lines of `dpkg-query -W` for the linters and the system headers.
+
+    Other packages must not count: clang-format is installed between two runs of the linters in one `./dev test`.
+    """
+    return _LINTER_OR_HEADERS.findall(listing)
+
+
+def _output(command: str) -> str:
+    return subprocess.run(command, shell=True, check=False, capture_output=True, text=True).stdout
 
 
 @functools.cache
-def _versions() -> str:
-    """Of the linter and the system headers."""
-    return subprocess.run("dpkg-query -W 'clang*' 'lib*-dev' || clang++-19 --version", shell=True, check=False,
-                          capture_output=True, text=True).stdout
+def _versions() -> list[str]:
+    """Of the linters and the system headers; without dpkg, only of the compiler."""
+    return packages_that_decide(_output("dpkg-query -W")) or [_output("clang++-19 --version")]
 
 
 @functools.cache
