@@ -12,7 +12,7 @@ import (
 	"keelson/compat/harness"
 )
 
-const previousCommit = "34962bd96e2e907ff59ccc1ba0e81ee7439ebb94"
+const previousCommit = "1fddb29451ee31f213ffc33829d1c02a8e9b4179"
 
 // PreviousBinary returns the server of the previous release: KEELSON_PREVIOUS_BIN, or else a build of its commit from this
 // repository's history, which is kept below build/.
