@@ -13,7 +13,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
   - name: keelson
-    image: localhost/keelson:0.6.0
+    image: localhost/keelson:0.7.0
     args:
     - --name=events
     - --data-dir=/var/lib/keelson/events

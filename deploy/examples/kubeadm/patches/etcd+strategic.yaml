@@ -2,4 +2,4 @@
 spec:
   containers:
   - name: etcd
-    image: localhost/keelson:0.6.0
+    image: localhost/keelson:0.7.0
