@@ -161,6 +161,20 @@ func TestBackups(t *testing.T) {
 	}
 }
 
+// TestMissingWrites upgrades a store that warns about missing writes. It must start, and warn until that is dismissed.
+func TestMissingWrites(t *testing.T) {
+	for _, release := range releasesWith(t, LacksWrites.Name) {
+		folder := t.TempDir()
+		options := harness.MustValue(LacksWrites.Unpack(release, folder))(t)
+		options.Flags = append(options.Flags, BackupFlag(folder), "--backup-archive-interval=100ms")
+		s := harness.Start(t, options)
+		harness.Must(t, s.AwaitLog(missingWritesWarning, limit))
+		timeline := expected(t, release, LacksWrites.Name)[0]
+		harness.Must(t, run(s.Binary, "backup", "dismiss", BackupFlag(folder), "--timeline="+timeline))
+		harness.Must(t, s.AwaitLog("the warning about missing writes has ended", limit))
+	}
+}
+
 // newestKeys returns the lines of a view that list the keys of its last revision.
 func newestKeys(lines []string) (out []string) {
 	for _, line := range lines {

@@ -217,7 +217,7 @@ ESSENTIAL = [
 # What no time limit leaves out, so what a green run of CI guarantees. It must fit with empty caches.
 REQUIRED = [
     *ESSENTIAL,
-    _share("released", 50, "Stores|Cluster|Backups|Names", packages=("xz-utils",)),
+    _share("released", 50, "Stores|Cluster|Backups|MissingWrites|Names", packages=("xz-utils",)),
     _share("sql", 25, "EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|AnOlderStateIsFollowed|"
                       "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase|MySQLPasswordIsNotSentInPlaintext"),
     _share("migrate", 30, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory", ETCD_CLI),

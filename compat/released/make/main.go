@@ -37,7 +37,7 @@ func release(binary, folder string) error {
 	if err != nil {
 		return err
 	}
-	for i, store := range slices.Concat(released.Stores, released.BackedUp) {
+	for i, store := range slices.Concat(released.Stores, released.BackedUp, []released.Store{released.LacksWrites}) {
 		served, err := write(store, i >= len(released.Stores), binary, folder)
 		if err != nil {
 			return fmt.Errorf("%s: %w", store.Name, err)
@@ -75,6 +75,10 @@ func write(store released.Store, backups bool, binary, folder string) ([]string,
 		return nil, err
 	}
 	defer server.Kill()
+	if store.Name == released.LacksWrites.Name {
+		timeline, err := released.WriteMissingWrites(server, folder)
+		return nil, errors.Join(err, save(folder, store.Name, []string{timeline}))
+	}
 	if backups {
 		return writeBackups(store, server, work, folder)
 	}
