@@ -2,31 +2,42 @@ package encryption
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"keelson/compat/harness"
 )
 
-func TestStatusWarnsOfATenantsPlaintext(t *testing.T) {
+// A Secret under another --etcd-prefix was stored in plaintext, while `encryption verify` passed. Until the file lists its
+// prefix with `identity`, no setting of the server says that this is wanted.
+func TestSecretsUnderAnotherPrefix(t *testing.T) {
 	t.Parallel()
-	for selector, prefix := range map[string]string{"resources: [secrets]": "/tenants/a/secrets/", "resources: ['*.*']": "/tenants/a/"} {
-		config := filepath.Join(t.TempDir(), "encryption.yaml")
-		harness.Must(t, harness.WriteEncryptionConfig(config, selector, "key"))
-		s := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + config}})
-		c := harness.MustValue(s.Client())(t)
-		defer c.Close()
-		statusAfter := func(keys ...string) string {
-			for _, key := range keys {
-				harness.MustValue(c.Put(t.Context(), key, "value"))(t)
+	for _, kind := range harness.DurableBackends {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			r := newRun(t, kind)
+			write := func(key string) {
+				r.values[key] = canary + key
+				harness.MustValue(r.client.Put(t.Context(), key, canary+key))(t)
 			}
-			harness.MustValue(c.Defragment(t.Context(), s.ClientURL))(t) // saves a checkpoint
-			return harness.MustValue(s.Encryption("status"))(t)
-		}
-		status := statusAfter("/registry/secrets/shop/a", "/registry/configmaps/secrets/a", "/registry/example.com/secrets/shop/a",
-			"/b/example.com/secrets/shop/a", "/service/db/leader")
-		harness.Must(t, harness.Expect(!strings.Contains(status, "Warning"), "%s: %s", selector, status))
-		status = statusAfter("/tenants/a/secrets/shop/a")
-		harness.Must(t, harness.Expect(strings.Contains(status, "in plaintext below "+prefix+","), "%s: %s", selector, status))
+			// Such an entry leaves the store as a release that knew only one prefix did.
+			r.config = filepath.Join(t.TempDir(), "encryption.yaml")
+			harness.Must(t, harness.WriteEncryptionConfig(r.config, "prefixes: [/early/]\n  providers: [identity: {}]\n- resources: [secrets]", "key"))
+			r.restart("--encryption-config=" + r.config)
+			r.awaitSettled()
+			write("/early/secrets/shop/a")
+			r.expectFound(canary, true)
+
+			harness.Must(t, r.server.Stop())
+			harness.Must(t, harness.WriteEncryptionConfig(r.config, "resources: [secrets]", "key"))
+			r.restart("--encryption-config=" + r.config)
+			for _, root := range []string{"/kubernetes.io", "/clusters/a.example.com", "/registry/tenant", ""} {
+				write(root + "/secrets/shop/a")
+			}
+			r.awaitSettled()
+			r.ask("verify")
+			r.expectFound(canary, false)
+			r.restart("--encryption-config=" + r.config)
+			r.expectValues(r.client)
+		})
 	}
 }

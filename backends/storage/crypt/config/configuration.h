@@ -51,6 +51,7 @@ struct Configuration {
   std::vector<PrefixEntry> prefixes;
   // `all: true`: key names are encrypted in the log too.
   bool all = false;
+  std::string root;  // kubernetes::storage_root() of the prefixes that come from `resources`
 
   // Inserts `prefix` if it is new, and appends the providers at `indexes` to its list.
   void add_prefix(std::string_view prefix, const std::vector<size_t>& indexes);

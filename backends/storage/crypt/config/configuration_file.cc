@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "api/base/duration_text.h"
 #include "api/base/status.h"
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/config/configuration.h"
 #include "backends/storage/crypt/config/configuration_warnings.h"
 #include "backends/storage/crypt/config/resources.h"
@@ -341,6 +342,7 @@ class Reader {
 absl::Status parse(std::string_view text, std::string_view storage_prefix, Configuration& out,
                    std::vector<ResourceName>& names) {
   out = {};
+  out.root = kubernetes::storage_root(storage_prefix);
   // No exception leaves this function.
   try {
     const SecretText secrets(text);

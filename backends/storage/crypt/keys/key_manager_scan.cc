@@ -2,10 +2,7 @@
 // active keys, and neither holds a lock while it reads stored data.
 #include <utility>
 
-#include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
 #include "api/base/status.h"
-#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 
 namespace keelson::crypt {
@@ -19,7 +16,6 @@ absl::StatusOr<KeyStatus> KeyManager::scan(ScanDepth depth, UnwrapFn unwrap) {
     KEELSON_ASSIGN_OR_RETURN(Keys unwrapped, unwrap(*keyring));
     KeyStatus out;
     out.keys = std::make_shared<const Keys>(std::move(unwrapped));
-    if (configured()) out.scan_result.root = kubernetes::storage_root(options_.storage_prefix);
     absl::Status status = store_->scan(out.keys, depth, out.scan_result);
     if (status.ok() && depth == ScanDepth::kWithLog) status = out.scan_result.rejected;
     if (status.ok()) return out;
@@ -73,13 +69,6 @@ absl::StatusOr<KeyStatus> KeyManager::key_status() {
   out->pending_reason = file_reason.empty() ? data_pending_reason(*out) : file_reason;
   out->matches_config = out->pending_reason.empty();
   out->warning = format_warning(kms_.probe());
-  if (const std::set<std::string>& overlooked = out->scan_result.overlooked; !overlooked.empty()) {
-    absl::StrAppend(&out->warning, out->warning.empty() ? "" : "; ",
-                    "a configured resource is stored in plaintext below ",
-                    absl::CEscape(*overlooked.begin()), overlooked.size() > 1 ? " and others" : "",
-                    ", because `resources` covers only --encryption-prefix: list such keys under "
-                    "`prefixes`, or use `all: true`");
-  }
   return out;
 }
 

@@ -135,6 +135,7 @@ std::string encode(const Keyring& keyring, bool shared) {
     out["epoch"] = std::to_string(keyring.epoch);
     out["erased"] = std::to_string(keyring.erased);
     out["scrubbed"] = std::to_string(keyring.scrubbed);
+    if (!keyring.root.empty()) out["root"] = absl::CEscape(keyring.root);
     out["rules"] = OrderedJson::array();
     for (const WriteRule& rule : keyring.rules) {
       out["rules"].push_back({{"prefix", absl::CEscape(rule.prefix)},
@@ -154,6 +155,8 @@ bool decode(std::string_view text, Keyring& out) {
       !append_list(file, "seeds", decode_seed, out.seeds))
     return false;
   if (!file.contains("epoch")) return *format == kCompatibleFormat;
+  std::string root;
+  if (get_string(file, "root", root) && !absl::CUnescape(root, &out.root)) return false;
   return get_number(file, "epoch", out.epoch) && out.epoch > 0 &&
          get_number(file, "erased", out.erased) && get_number(file, "scrubbed", out.scrubbed) &&
          append_list(file, "rules", decode_rule, out.rules) && rules_are_valid(out);

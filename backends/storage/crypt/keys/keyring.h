@@ -51,6 +51,9 @@ struct Keyring {
   // How often copies were removed, and how many of those removals have reached all the store's
   // files.
   uint64_t erased = 0, scrubbed = 0;
+  // Configuration::root, for readers that have only the keys. "" if there are no rules, or if a
+  // release before 0.7.0 wrote the keyring.
+  std::string root = {};
   friend bool operator==(const Keyring&, const Keyring&) = default;
 };
 

@@ -5,10 +5,23 @@
 
 #include "absl/strings/escaping.h"
 #include "api/base/check.h"
+#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/absl_view.h"
 #include "backends/storage/crypt/envelope/commands.h"
 
 namespace keelson::crypt {
+
+namespace {
+
+// Whether `path` begins with the directory of a built-in resource or of an API group.
+bool begins_with_resource(std::string_view path) {
+  const size_t slash = path.find('/');
+  if (slash == std::string_view::npos) return false;
+  const bool is_api_group = path.substr(0, slash).find('.') != std::string_view::npos;
+  return is_api_group || kubernetes::starts_with_built_in(path);
+}
+
+}  // namespace
 
 Keys::Keys(const ConfiguredKeys& configured, Keyring keyring, std::vector<WriteRule> rules,
            DekSeeds seeds, std::string postponed)
@@ -46,10 +59,39 @@ Secret Keys::secret(SeedId id) const {
   return at == seeds_.end() ? Secret() : at->second;
 }
 
-const WriteRule* Keys::rule(std::string_view key) const {
+const WriteRule* Keys::rule_of_prefix(std::string_view key) const {
   const PrefixEntry* entry = rule_index_.find(key);
   if (entry == nullptr) return nullptr;
   return &rules_[static_cast<size_t>(entry - rule_index_.prefixes.data())];
+}
+
+// kube-apiserver applies the same file whatever its prefix is, and the store cannot know that
+// prefix. So each directory of the key may be where the path of the object begins.
+const WriteRule* Keys::rule_under_other_root(std::string_view key) const {
+  constexpr int kMaxRootDirectories = 8;
+  const std::string& root = keyring_.root.empty() ? configuration_.root : keyring_.root;
+  const bool is_own_object = key.starts_with(root) && begins_with_resource(key.substr(root.size()));
+  if (root.empty() || is_own_object || !key.starts_with('/')) return nullptr;
+  std::string moved;
+  size_t slash = 0;
+  for (int depth = 0; depth <= kMaxRootDirectories && slash != std::string_view::npos; ++depth) {
+    const std::string_view path = key.substr(slash + 1);
+    moved.assign(root).append(path.substr(0, kubernetes::kMaxResourcePath));
+    const WriteRule* found = rule_of_prefix(moved);
+    const bool encrypts = found != nullptr && found->seed != SeedId();
+    // The rule for `*.*` has the root as its prefix, which says nothing about this path.
+    if (encrypts && (found->prefix.size() > root.size() || begins_with_resource(path)))
+      return found;
+    slash = key.find('/', slash + 1);
+  }
+  return nullptr;
+}
+
+const WriteRule* Keys::rule(std::string_view key) const {
+  if (const WriteRule* found = rule_of_prefix(key)) return found;
+  if (!encrypts()) return nullptr;
+  const WriteRule* found = rule_under_other_root(key);
+  return found != nullptr && configuration_.find(key) == nullptr ? found : nullptr;
 }
 
 SeedId Keys::seed_for(std::string_view key) const {
@@ -100,7 +142,7 @@ std::string Keys::describe(DecryptResult result, std::string_view envelope) {
 }
 
 absl::Status Keys::check_plaintext(std::string_view key) const {
-  const WriteRule* found = rule(key);
+  const WriteRule* found = rule_of_prefix(key);
   if (found == nullptr || !found->complete) return absl::OkStatus();
   const PrefixEntry* entry = configuration_.find(key);
   const auto identity = [&](size_t i) {

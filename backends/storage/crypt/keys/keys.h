@@ -46,11 +46,13 @@ class Keys {
   const std::vector<std::string>& retained() const { return retained_; }
   // Empty if the keyring has no such seed.
   Secret secret(SeedId id) const;
-  // nullptr if no prefix matches.
+  // The rule of the longest matching prefix. Without one, a Kubernetes object under another
+  // --etcd-prefix follows the rule of its resource, unless the file lists its key. Else nullptr.
   const WriteRule* rule(std::string_view key) const;
 
   // An error if a stored plaintext value of `key` must not be served: its prefix has been encrypted
-  // completely, and the file does not list `identity` for it.
+  // completely, and the file does not list `identity` for it. That is never so under another
+  // --etcd-prefix, where earlier releases wrote plaintext.
   absl::Status check_plaintext(std::string_view key) const;
   // The same check for data that is being loaded. Plaintext that `identity` admits sets
   // found_plaintext(), and the key manager then schedules re-encryption.
@@ -87,6 +89,9 @@ class Keys {
   static std::string describe(DecryptResult result, std::string_view envelope);
 
  private:
+  const WriteRule* rule_of_prefix(std::string_view key) const;
+  const WriteRule* rule_under_other_root(std::string_view key) const;
+
   Keyring keyring_;
   std::vector<WriteRule> rules_;
   Configuration rule_index_;  // an index of rules_: one entry per rule, no providers

@@ -270,6 +270,8 @@ class Reconciler {
       if (now != nullptr) rules[static_cast<size_t>(now - rules.data())].complete = false;
     }
     rules_ = std::move(rules);
+    // Instances with different prefixes would otherwise replace it in turn.
+    if (unanimous_) keyring_.root = rules_.empty() ? "" : configured_.configuration.root;
     // Earlier releases could leave plaintext behind and still mark the keyring as settled.
     const bool distrusted = (keyring_.epoch == 0 || options_.reencrypt) && !keyring_.seeds.empty();
     if (rules_ == keyring_.rules && !distrusted) return;

@@ -1,8 +1,5 @@
 #include "backends/storage/crypt/keys/scan_result.h"
 
-#include <utility>
-
-#include "api/kubernetes/keys.h"
 #include "backends/storage/crypt/envelope/commands.h"
 
 namespace keelson::crypt {
@@ -18,20 +15,6 @@ std::string_view resource_prefix(std::string_view key) {
   return key.substr(0, (second == std::string_view::npos ? first : second) + 1);
 }
 
-void note_if_overlooked(const Keys& keys, std::string_view key, ScanResult& result) {
-  if (result.root.empty() || result.overlooked.size() == kMaxUnlisted) return;
-  for (const std::string_view other_root : kubernetes::possible_storage_prefixes(key)) {
-    const std::string_view path = key.substr(other_root.size());
-    const WriteRule* rule = keys.rule(result.root + std::string(path));
-    if (rule == nullptr || rule->seed == SeedId()) continue;
-    if (rule->prefix.size() > result.root.size()) {
-      result.overlooked.insert(std::string(other_root) + rule->prefix.substr(result.root.size()));
-    } else if (kubernetes::starts_with_built_in(path)) {  // the rule is for all resources
-      result.overlooked.emplace(other_root);
-    }
-  }
-}
-
 void classify_key(const Keys& keys, std::string_view key, bool encrypted, ScanResult& result) {
   const WriteRule* rule = keys.rule(key);
   if (rule != nullptr && rule->seed != SeedId()) {
@@ -44,15 +27,13 @@ void classify_key(const Keys& keys, std::string_view key, bool encrypted, ScanRe
     if (rule != nullptr && rule->prefix.size() > prefix.size()) prefix = rule->prefix;
     // The empty prefix covers everything, which bounds the set.
     result.unlisted.emplace(result.unlisted.size() < kMaxUnlisted ? prefix : "");
-  } else if (rule == nullptr) {
-    note_if_overlooked(keys, key, result);
   }
 }
 
 }  // namespace
 
 void ScanResult::reset() {
-  root = std::exchange(*this, {}).root;
+  *this = {};
 }
 
 void ScanResult::add_row(const Keys& keys, std::string_view key, SeedId seed, size_t bytes) {

@@ -30,12 +30,8 @@ struct ScanResult {
   absl::Status rejected;           // the first of those that would fail a startup
   std::set<std::string> occupied;  // prefixes of encrypting rules that have data
   std::set<std::string> unlisted;  // prefixes of encrypted data that no rule encrypts
-  // Set this to storage_root() to fill `overlooked`, which takes time: the prefixes of plaintext
-  // that a rule would encrypt below that root, but that are below another.
-  std::string root;
-  std::set<std::string> overlooked;
 
-  void reset();  // all but `root`
+  void reset();
   // `seed` encrypts the value or the log record; 0 means plaintext.
   void add_row(const Keys& keys, std::string_view key, SeedId seed, size_t bytes);
   void add_record(const Keys& keys, std::span<const std::string_view> commands, SeedId seed);

@@ -201,5 +201,41 @@ TEST(Keyring, DeepNestingIsRejected) {
   EXPECT_FALSE(decode(R"({"seeds":)" + nested + R"(,"format":1,"settled":""})", out));
 }
 
+// Secrets under another --etcd-prefix were stored in plaintext.
+TEST(OtherRoots, FollowTheRuleOfTheirResource) {
+  Setting setting({"aesgcm:a"});
+  setting.configured.configuration.root = "/registry/";
+  Keyring keyring;
+  Keys keys;
+  ASSERT_EQ(setting.run(keyring, keys), "");
+  for (const char* key : {"/kubernetes.io/secrets/shop/a", "/secrets/shop/a",
+                          "/registry/tenant/secrets/shop/a", "/a/b.example.com/c/d/secrets/shop/a"})
+    EXPECT_EQ(keys.seed_for(key), keys.seed_for(kSecretKey)) << key;
+  for (const char* key : {"/registry/pods/secrets/a", "/registry/example.com/secrets/shop/a",
+                          "/tenant/pods/shop/secrets", "/service/db/leader", "secrets", ""})
+    EXPECT_EQ(keys.seed_for(key), SeedId()) << key;
+
+  // A command that has the keys need not know the server's prefix.
+  Keyring stored;
+  ASSERT_TRUE(decode(encode(keyring), stored));
+  setting.configured.configuration.root = "/other/";
+  const absl::StatusOr<Keys> read = unwrap_keyring(setting.configured, {}, stored);
+  EXPECT_NE(read->seed_for("/tenant/secrets/shop/a"), SeedId());
+}
+
+TEST(OtherRoots, PlaintextOfAnEarlierReleaseIsEncryptedAndNotRefused) {
+  Setting setting({"aesgcm:a"});
+  setting.configured.configuration.root = "/registry/";
+  Keyring keyring;
+  Keys keys;
+  ASSERT_EQ(setting.run(keyring, keys), "");
+  keyring.rules.at(0).complete = true;
+  ASSERT_EQ(setting.run(keyring, keys), "");
+  EXPECT_FALSE(keys.admit_plaintext(kSecretKey).ok());
+  EXPECT_FALSE(keys.found_plaintext());
+  EXPECT_TRUE(keys.admit_plaintext("/tenant/secrets/shop/a").ok());
+  EXPECT_TRUE(keys.found_plaintext());
+}
+
 }  // namespace
 }  // namespace keelson::crypt
