@@ -194,7 +194,7 @@ func TestARestoredMemberDoesNotStartFromItsWALAlone(t *testing.T) {
 	for _, restore := range []func(){
 		func() { etcdutl(t, "snapshot", "restore", saved, "--skip-hash-check", "--data-dir="+m.DataDir) },
 		func() {
-			mustRun(t, m.Binary, "migrate", "--skip-hash-check", "--from=snapshot:"+saved, "--to=native:"+m.DataDir)
+			mustRun(t, m.Binary, "migrate", "--skip-hash-check", "--bump-revision=0", "--from=snapshot:"+saved, "--to=native:"+m.DataDir)
 		},
 	} {
 		harness.Must(t, os.RemoveAll(m.DataDir))

@@ -112,9 +112,6 @@ func (s *Store) migrateCommand(flags ...string) ([]string, error) {
 		command = append(command, "--encryption-config="+s.encryptionConfig())
 	case harness.Kine:
 		command[2] = "--from=kine-sqlite:" + stores.KineFile(s.dir)
-		if !slices.Contains(flags, "--live") {
-			command = append(command, "--while-in-use")
-		}
 	}
 	return append(command, flags...), err
 }
@@ -131,7 +128,8 @@ func (s *Store) copyFrom(ctx context.Context, source *Store) error {
 			return err
 		}
 	}
-	command, err := source.migrateCommand("--to=" + target)
+	// The new store has other keys, or none.
+	command, err := source.migrateCommand("--to="+target, "--while-in-use", "--decrypt")
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 		options, place := holder(t, kind)
 		killed, whole := 0, false
 		for i := 0; i < rounds && !whole; i++ {
-			command := exec.Command(binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place)
+			command := exec.Command(binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place, "--bump-revision=0")
 			harness.Must(t, command.Start())
 			time.Sleep(time.Duration(i*150/rounds) * time.Millisecond)
 			_ = command.Process.Kill()
@@ -59,7 +59,7 @@ func TestKilledBetweenTransactions(t *testing.T) {
 	for kind, table := range map[harness.Kind]string{harness.Postgres: "keelson.kv", harness.MySQL: "keelson_kv"} {
 		options, place := holder(t, kind)
 		server := harness.MustValue(harness.SharedDatabase(kind))(t)
-		command := exec.Command(harness.MustValue(harness.KeelsonBinary())(t), "migrate", "--from="+source, "--to="+place)
+		command := exec.Command(harness.MustValue(harness.KeelsonBinary())(t), "migrate", "--from="+source, "--to="+place, "--bump-revision=0")
 		harness.Must(t, command.Start())
 		harness.Await(t, "a transaction is committed", func() bool {
 			found, _ := server.Exec(harness.DatabaseOf(place), "SELECT 1 FROM "+table+" LIMIT 1") // the table may be missing

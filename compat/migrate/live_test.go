@@ -105,7 +105,7 @@ func (l *live) cutOver() (string, bool) {
 // seeded makes a destination from a running source by what the operator would call, not yet started.
 func seeded(t *testing.T, from *harness.Server, kind harness.Kind) *harness.Server {
 	t.Helper()
-	return seededFrom(t, "etcd:"+from.ClientURL, kind)
+	return seededFrom(t, "etcd:"+from.ClientURL, kind, "--while-in-use")
 }
 
 func seededFrom(t *testing.T, from string, kind harness.Kind, flags ...string) *harness.Server {

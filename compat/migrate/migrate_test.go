@@ -173,7 +173,7 @@ func TestBumpedAsEtcdutlDoes(t *testing.T) {
 func TestThroughKine(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "kine.db")
 	seed := harness.Seed(t)
-	// As k3s starts it; without WAL nobody can tell that it has the file open.
+	// As k3s starts it.
 	sqlite := harness.Options{Kind: harness.Kine, Database: "sqlite://" + file + "?_journal_mode=WAL&_busy_timeout=30000"}
 	// kine's driver sends what only libpq knows to the server, which refuses it.
 	url := strings.Replace(newDatabase(t), "&gssencmode=disable", "", 1)

@@ -21,7 +21,7 @@ func TestATransactionMayBeIdle(t *testing.T) {
 	harness.Must(t, err)
 	for range 40 { // on a busy machine a migration can run to its end in one step
 		options, place := holder(t, harness.Postgres)
-		command := exec.CommandContext(t.Context(), binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place)
+		command := exec.CommandContext(t.Context(), binary, "migrate", "--from=snapshot:"+snapshot, "--to="+place, "--bump-revision=0")
 		harness.Must(t, command.Start())
 		ended := make(chan error, 1)
 		go func() { ended <- command.Wait() }()

@@ -34,8 +34,9 @@ func run(environment []string, path string, arguments ...string) (int, string, e
 	return 0, string(out), err
 }
 
-// migrate moves a store; any outcome but success is an error.
+// migrate moves a store with its revisions, unless the flags bump them. Any outcome but success is an error.
 func migrate(from, to string, flags ...string) (string, error) {
+	flags = append([]string{"--bump-revision=0"}, flags...)
 	binary, err := harness.KeelsonBinary()
 	if err != nil {
 		return "", err

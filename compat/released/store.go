@@ -106,7 +106,7 @@ func (s Store) restoreSnapshot(release, folder string) error {
 		return err
 	}
 	return run(binary, "migrate", "--from=snapshot:"+file, "--encryption-config="+configIn(folder),
-		"--to=native:"+filepath.Join(folder, "data"))
+		"--bump-revision=0", "--to=native:"+filepath.Join(folder, "data"))
 }
 
 // Pack writes the data of a server that was stopped into the release's folder.

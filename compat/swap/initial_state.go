@@ -92,7 +92,7 @@ func (s source) read(ctx context.Context, parent string) (initialState, error) {
 	if err != nil {
 		return initialState{}, err
 	}
-	command := []string{"migrate", "--from=snapshot:" + s.location, fmt.Sprint("--skip-hash-check=", s.skipHashCheck)}
+	command := []string{"migrate", "--from=snapshot:" + s.location, "--bump-revision=0", fmt.Sprint("--skip-hash-check=", s.skipHashCheck)}
 	if !s.isSnapshot {
 		command = append([]string{"restore", "--backup-url=" + s.location, "--bump-revision=0", "--mark-compacted=false"}, s.point...)
 		if s.revision > 0 {

@@ -25,8 +25,11 @@ constexpr Flag kMigrateFlags[] = {
     {"encryption-prefix", "PREFIX", "The source server's --encryption-prefix.", "/registry"},
     kSkipHashCheck,
     kSchema,
-    {"bump-revision", "N", "Increase the destination's revision by N.", "0"},
-    {"mark-compacted", "", "Mark all earlier revisions as compacted. Requires --bump-revision."},
+    {"decrypt", "", "Write the copy in plaintext, as etcd and kine need it."},
+    {"bump-revision", "N",
+     "Increase the destination's revision by N. Defaults to over a billion when a snapshot is "
+     "restored, and otherwise to 0."},
+    {"mark-compacted", "", "Mark all earlier revisions as compacted. The default with a bump."},
     {"disable-auth", "",
      "Disable authentication in the destination, keeping users and roles. With --live, never "
      "enable it there."},

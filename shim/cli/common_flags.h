@@ -21,8 +21,9 @@ inline constexpr Term kStores[] = {
 inline constexpr Flag kFrom = {
     "from", "STORE",
     "Store to read. If its URL contains a password, set KEELSON_MIGRATE_FROM instead."};
-inline constexpr Flag kWhileInUse = {"while-in-use", "",
-                                     "Read kine's table while kine is running."};
+inline constexpr Flag kWhileInUse = {
+    "while-in-use", "",
+    "Read kine's table or a server that takes writes. Later writes are not copied."};
 inline constexpr Flag kWalDir = {
     "wal-dir", "DIR", "WAL directory of a native source whose server runs with --wal-dir."};
 inline constexpr Flag kEncryptionConfig = {

@@ -7,6 +7,7 @@
 #include "shim/cli/progress_line.h"
 #include "shim/cli/runtime.h"
 #include "shim/cli/store_access.h"
+#include "shim/os/openers.h"
 
 namespace keelson::cli {
 
@@ -16,7 +17,8 @@ absl::Status run_migrate(const FlagValues& values) {
   if (flags.live) return migrate_live(flags);
   Runtime runtime;
   KEELSON_RETURN_IF_ERROR(runtime.start());
-  const migrate::Parts parts = runtime.parts();
+  migrate::Parts parts = runtime.parts();
+  parts.find_opener = os::find_opener;
   KEELSON_RETURN_IF_ERROR(configure_access(flags.options, flags.source_client));
   ProgressLine line(parts.clock);
   migrate::Report report;
@@ -24,6 +26,11 @@ absl::Status run_migrate(const FlagValues& values) {
   line.end();
   if (!status.ok()) return status;
   for (const std::string& note : report.notes) print_message("note: " + note);
+  if (report.encrypted) {
+    print_message(
+        "note: the copy is encrypted, so its server needs --encryption-config; for etcd, pass "
+        "--decrypt");
+  }
   print_message("from " + shown(flags.options.from) + ": " + describe(report.source));
   print_message("to " + shown(flags.options.to) + ": " + describe(report.destination) +
                 ", verified against the source");

@@ -19,6 +19,24 @@ absl::StatusOr<int64_t> parse_revision_bump(const std::string& text) {
   return bump;
 }
 
+// A snapshot is older than what the clients of its store have seen. One that only becomes another
+// snapshot is not restored yet.
+absl::Status parse_bump(const FlagValues& values, migrate::Options& options) {
+  const bool restores_snapshot =
+      options.from.kind == migrate::Kind::kSnapshot && options.to.kind != migrate::Kind::kSnapshot;
+  options.bump_by_clock = restores_snapshot && !values.is_set("bump-revision");
+  if (values.is_set("bump-revision")) {
+    KEELSON_ASSIGN_OR_RETURN(options.bump_revision,
+                             parse_revision_bump(values.text("bump-revision")));
+  }
+  const bool bumps = options.bump_by_clock || options.bump_revision > 0;
+  options.mark_compacted =
+      values.is_set("mark-compacted") ? values.boolean("mark-compacted") : bumps;
+  if (options.mark_compacted && !bumps)
+    return usage_error("--mark-compacted requires --bump-revision");
+  return absl::OkStatus();
+}
+
 // MemberList returns these values in Protobuf strings, which must be UTF-8.
 absl::Status check_encoding(const FlagValues& values) {
   for (const char* name : {"name", "initial-advertise-peer-urls"}) {
@@ -60,10 +78,9 @@ absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
                            parse_client_flags(values, environment, calls_server));
   KEELSON_RETURN_IF_ERROR(check_key_pair(values, out.source_client.tls));
   KEELSON_ASSIGN_OR_RETURN(options.to, parse_store(values, environment, "to"));
-  KEELSON_ASSIGN_OR_RETURN(options.bump_revision,
-                           parse_revision_bump(values.text("bump-revision")));
+  KEELSON_RETURN_IF_ERROR(parse_bump(values, options));
   KEELSON_RETURN_IF_ERROR(check_encoding(values));
-  options.mark_compacted = values.boolean("mark-compacted");
+  options.decrypt = values.boolean("decrypt");
   options.disable_auth = values.boolean("disable-auth");
   options.member.name = values.text("name");
   options.member.peer_urls =
@@ -77,9 +94,6 @@ absl::StatusOr<MigrateFlags> parse_migrate_flags(const FlagValues& values,
   const client::Credentials& own = out.destination_client.credentials;
   out.same_credentials = own.user.empty() && own.token.empty() && !values.is_set("to-user");
   if (out.live) KEELSON_RETURN_IF_ERROR(check_live(options));
-  if (options.mark_compacted && options.bump_revision == 0) {
-    return usage_error("--mark-compacted requires --bump-revision");
-  }
   return out;
 }
 

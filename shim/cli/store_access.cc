@@ -2,6 +2,7 @@
 
 #include "backends/transfer/migrate/locate.h"
 #include "shim/cli/runtime.h"
+#include "shim/client/etcd_channel.h"
 #include "shim/client/fetch_snapshot.h"
 #include "shim/config/store_url.h"
 #include "shim/os/posix_file.h"
@@ -31,6 +32,10 @@ migrate::EtcdAccess snapshot_access(const ClientFlags& flags) {
   access.fetch = [flags](const std::string& endpoint, base::File& file) -> absl::Status {
     KEELSON_ASSIGN_OR_RETURN(const client::Target target, flags.target(endpoint));
     return client::fetch_snapshot(target, file);
+  };
+  access.dial = [flags](const std::string& endpoint) -> absl::StatusOr<model::Dial> {
+    KEELSON_ASSIGN_OR_RETURN(const client::Target target, flags.target(endpoint));
+    return client::dial_to(target);
   };
   if (std::string directory = process_environment("TMPDIR"); !directory.empty())
     access.folder = std::move(directory);

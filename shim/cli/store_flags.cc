@@ -112,8 +112,9 @@ absl::StatusOr<migrate::Options> parse_source(const FlagValues& flags,
   out.encryption.storage_prefix = flags.text("encryption-prefix");
   out.postgres_schema = flags.text("backend-schema");
   out.while_in_use = flags.boolean("while-in-use");
-  if (out.while_in_use && !is_kine(out.from.kind)) {
-    return usage_error("--while-in-use requires a kine-sqlite, kine-postgres or kine-mysql source");
+  if (out.while_in_use && !is_kine(out.from.kind) && out.from.kind != migrate::Kind::kEtcd) {
+    return usage_error(
+        "--while-in-use requires an etcd, kine-sqlite, kine-postgres or kine-mysql source");
   }
   return out;
 }

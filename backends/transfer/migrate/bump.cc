@@ -1,5 +1,7 @@
 #include "backends/transfer/migrate/bump.h"
 
+#include <algorithm>
+#include <chrono>
 #include <map>
 
 #include "api/base/bytes.h"
@@ -13,6 +15,15 @@ std::string revision_key(Revision main) {
   base::store_be64(out.data(), static_cast<uint64_t>(main));
   out[8] = '_';
   return out;
+}
+
+int64_t bump_for_restore(Revision revision, base::WallTime now) {
+  constexpr int64_t kMinBump = 1'000'000'000;
+  constexpr int64_t kRevisionsPerMillisecond = 100;  // more than a store keeps up
+  constexpr std::chrono::sys_days kStart = std::chrono::year(2027) / 1 / 1;
+  const int64_t elapsed =
+      (now.since_epoch - kStart.time_since_epoch()) / std::chrono::milliseconds(1);
+  return kMinBump + std::max<int64_t>(kRevisionsPerMillisecond * elapsed - revision, 0);
 }
 
 void Bumped::rows(Bucket bucket, const backends::RowVisitor& visit) {

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "api/base/clock.h"
 #include "backends/contract/checkpoint.h"
 
 namespace keelson::migrate {
@@ -26,6 +27,10 @@ class Bumped final : public backends::CheckpointReader {
   const Revision to_;
   const bool mark_compacted_;
 };
+
+// By how much to bump a snapshot at `revision`, of whose store nothing else is known. The result
+// grows with the time, so a second restore of the snapshot goes beyond the first.
+int64_t bump_for_restore(Revision revision, base::WallTime now);
 
 // The 17 bytes of a revision key without sub revision.
 std::string revision_key(Revision main);

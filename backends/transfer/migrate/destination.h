@@ -28,6 +28,8 @@ class Destination {
     out = state.fingerprint();
     return absl::OkStatus();
   }
+  // Passes on Source::final_kine_id(), before write().
+  virtual void set_final_kine_id(int64_t /*id*/) {}
   // What the operator should know of it, "" if nothing.
   virtual std::string note() const { return ""; }
   virtual absl::Status write(const State& state, const ProgressFn& progress) = 0;

@@ -3,7 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/native/database/checkpoint_file.h"
 #include "backends/state/engine/auth_messages.h"
@@ -55,11 +54,8 @@ absl::StatusOr<live::AuthData> read_auth_rows(backends::CheckpointReader& rows) 
 
 absl::StatusOr<live::AuthData> download_auth(const std::string& endpoint, const EtcdAccess& access,
                                              const Parts& parts) {
-  const std::string path = access.folder + "/keelson-auth-" + base::hex16(parts.random.next());
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
-                           parts.files.open(path, base::OpenMode::kCreateNew, 0600));
-  warn_if_not_removed(parts, parts.files.remove(path));  // a killed process leaves no copy
-  KEELSON_RETURN_IF_ERROR(access.fetch(endpoint, *file));
+                           download_snapshot(endpoint, access, parts));
   KEELSON_ASSIGN_OR_RETURN(const auto rows, native::CheckpointFile::open(std::move(file)));
   return read_auth_rows(*rows);
 }

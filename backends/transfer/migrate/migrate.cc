@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "api/base/waiter.h"
 #include "backends/transfer/migrate/bump.h"
 #include "backends/transfer/migrate/destination.h"
+#include "backends/transfer/migrate/live/later_writes.h"
 
 namespace keelson::migrate {
 
@@ -60,6 +62,16 @@ absl::StatusOr<std::unique_ptr<State>> load_source(const Options& options, const
   return state;
 }
 
+absl::StatusOr<std::shared_ptr<const crypt::Keys>> make_new_keys(const Options& options,
+                                                                 const Parts& parts) {
+  crypt::MemoryKeyringStore keyring;
+  crypt::KeyManager key_manager(options.encryption, key_manager_deps(parts));
+  KEELSON_RETURN_IF_ERROR(key_manager.open(keyring));
+  // Every value is about to be written with these keys.
+  key_manager.finish_reencryption(*key_manager.keys());
+  return key_manager.keys();
+}
+
 class Migration {
  public:
   Migration(const Options& options, const Parts& parts, const ProgressFn& progress, Report& report)
@@ -75,13 +87,16 @@ class Migration {
     }
     KEELSON_RETURN_IF_ERROR(destination_->prepare());
     KEELSON_RETURN_IF_ERROR(source_->open());
+    opened_at_ = parts_.clock.now();
     KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> state, load());
+    KEELSON_RETURN_IF_ERROR(check_source_is_idle());
     KEELSON_RETURN_IF_ERROR(check(*state, destination_->expect(*state, report_.destination)));
     if (!destination_->note().empty()) report_.notes.push_back(destination_->note());
     KEELSON_RETURN_IF_ERROR(check(*state, destination_->write(*state, progress_)));
     std::shared_ptr<const crypt::Keys> keys = state->keys();
     state.reset();  // one state in memory at a time
     KEELSON_RETURN_IF_ERROR(verify(std::move(keys)));
+    KEELSON_RETURN_IF_ERROR(check_source_is_idle());
     return destination_->finish();
   }
 
@@ -94,12 +109,22 @@ class Migration {
   absl::StatusOr<std::unique_ptr<State>> load() {
     KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> out,
                              load_source(options_, parts_, progress_, *source_));
+    destination_->set_final_kine_id(source_->final_kine_id());
     source_.reset();
     KEELSON_RETURN_IF_ERROR(carry_auth(*out));
-    if (options_.bump_revision > 0) {
+    KEELSON_RETURN_IF_ERROR(choose_keys(*out));
+    source_revision_ = out->engine().revision();
+    const int64_t bump = options_.bump_by_clock
+                             ? bump_for_restore(source_revision_, parts_.clock.wall())
+                             : options_.bump_revision;
+    if (options_.bump_by_clock) {
+      report_.notes.push_back("the revision is bumped by " + std::to_string(bump) +
+                              ", so that clients list again; --bump-revision=0 keeps it");
+    }
+    if (bump > 0) {
       std::unique_ptr<State> bumped = make_state(options_, parts_, progress_, true);
       const std::unique_ptr<backends::CheckpointSource> rows = out->rows();
-      Bumped reader(*rows, options_.bump_revision, options_.mark_compacted);
+      Bumped reader(*rows, bump, options_.mark_compacted);
       KEELSON_RETURN_IF_ERROR(bumped->install(reader));
       bumped->settle();
       bumped->encrypt_with(out->keys());
@@ -107,6 +132,7 @@ class Migration {
       std::swap(out, bumped);
     }
     report_.source = out->fingerprint();
+    report_.encrypted = out->keys()->encrypts();
     for (const model::AlarmMember& alarm : out->engine().alarms()) {
       report_.notes.push_back(
           std::string("alarm ") +
@@ -114,6 +140,31 @@ class Migration {
           " stays active in the destination; clear it with `etcdctl alarm disarm`");
     }
     return out;
+  }
+
+  // The other sources show that they are in use when they are opened.
+  absl::Status check_source_is_idle() const {
+    constexpr base::Duration kMinQuietTime = std::chrono::seconds(1);
+    if (options_.from.kind != Kind::kEtcd || options_.while_in_use) return absl::OkStatus();
+    base::Waiter().sleep(opened_at_ + kMinQuietTime - parts_.clock.now());
+    KEELSON_ASSIGN_OR_RETURN(model::Dial dial, options_.access.dial(options_.from.place));
+    return live::refuse_later_writes(std::move(dial), options_.from.place, source_revision_);
+  }
+
+  // Plaintext would stay in a database's own files and logs after a server has encrypted it.
+  absl::Status choose_keys(State& state) {
+    if (options_.decrypt) {
+      state.encrypt_with(std::make_shared<const crypt::Keys>());
+      return absl::OkStatus();
+    }
+    if (!state.keys()->encrypts() && !options_.encryption.file.empty()) {
+      KEELSON_ASSIGN_OR_RETURN(std::shared_ptr<const crypt::Keys> keys,
+                               make_new_keys(options_, parts_));
+      state.encrypt_with(std::move(keys));
+    }
+    if (!state.keys()->encrypts() || !is_kine(options_.to.kind)) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "kine cannot read encrypted values: pass --decrypt to write them in plaintext");
   }
 
   // The destination is open to everybody only if the source was, or if the operator says so.
@@ -160,6 +211,8 @@ class Migration {
   std::unique_ptr<Destination> destination_;
   // Closed before the destination is written or released: both may be in one SQLite file.
   std::unique_ptr<Source> source_;
+  base::MonotonicTime opened_at_;
+  Revision source_revision_ = 0;  // before the bump
 };
 
 }  // namespace

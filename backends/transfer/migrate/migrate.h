@@ -18,14 +18,17 @@ namespace keelson::migrate {
 
 struct Options {
   Endpoint from, to;
-  bool skip_hash_check = false;             // of a database file without its digest
-  std::string wal_dir;                      // of a data directory to read; "": inside
-  bool while_in_use = false;                // of kine's table: what is committed, and no more
+  bool skip_hash_check = false;  // of a database file without its digest
+  std::string wal_dir;           // of a data directory to read; "": inside
+  bool while_in_use = false;     // of kine's table or a server: later writes may be missing
   std::string postgres_schema = "keelson";  // of Keelson's tables, at both ends
   native::SeedMember member;                // of a new data directory
   EtcdAccess access;                        // to a running server
-  crypt::KeyManagerOptions encryption;      // needed only for an encrypted source
+  // Decrypts an encrypted source. The copy is encrypted like the source, or else as this says.
+  crypt::KeyManagerOptions encryption;
+  bool decrypt = false;  // the copy is plaintext instead
   int64_t bump_revision = 0;
+  bool bump_by_clock = false;  // instead of `bump_revision`; see bump_for_restore()
   bool mark_compacted = false;
   bool disable_auth = false;  // in the destination; users and roles are kept
   int64_t max_bytes = 0;  // of memory, 0: any; source and destination are held one after the other
@@ -35,6 +38,7 @@ struct Options {
 // What was done, or as far as it came.
 struct Report {
   Fingerprint source, destination;
+  bool encrypted = false;          // the destination
   std::vector<std::string> notes;  // sentences on what the operator should know
 };
 

@@ -55,6 +55,7 @@ class NativeSource final : public Source {
   absl::Status load(State& state) override {
     IntoState listener(state);
     KEELSON_RETURN_IF_ERROR(log_->read(listener));
+    state.encrypt_with(key_manager_.keys());
     return base::with_context(folder_, listener.status());
   }
 

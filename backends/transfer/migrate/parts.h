@@ -42,6 +42,8 @@ struct Parts {
   base::Registry& metrics;
   crypt::KmsConnection* kms = nullptr;  // without it a store that a KMS plugin protects is not read
   std::string (*identify_file)(const std::string& path) = nullptr;  // see sqlite::SqliteOptions
+  // See os::find_opener(). Null: only locks show that a file is in use.
+  std::string (*find_opener)(const std::string& path) = nullptr;
 };
 inline crypt::KeyManagerDeps key_manager_deps(const Parts& parts) {
   return {parts.files, parts.digests, parts.clock, parts.logger, parts.metrics, parts.kms};

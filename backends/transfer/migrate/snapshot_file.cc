@@ -46,15 +46,24 @@ absl::Status check_trailer(const std::string& path, base::File& file, uint64_t s
 absl::StatusOr<OpenSnapshot> open_snapshot(const std::string& path, bool skip_hash_check,
                                            bool locked_by_caller, const Parts& parts) {
   if (!parts.files.exists(path)) return absl::NotFoundError(path + " does not exist");
-  OpenSnapshot out;
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> file,
                            parts.files.open(path, base::OpenMode::kRead, 0));
   // A server holds its database file against this lock; other readers do not. Where files cannot
   // be locked, no server runs.
-  KEELSON_ASSIGN_OR_RETURN(out.lock, parts.files.open(path, base::OpenMode::kRead, 0));
-  if (!locked_by_caller &&
-      base::errno_of(out.lock->lock(base::LockKind::kSharedFlock)) == EWOULDBLOCK)
+  KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<base::File> lock,
+                           parts.files.open(path, base::OpenMode::kRead, 0));
+  if (!locked_by_caller && base::errno_of(lock->lock(base::LockKind::kSharedFlock)) == EWOULDBLOCK)
     return absl::FailedPreconditionError(path + " is in use by another process");
+  KEELSON_ASSIGN_OR_RETURN(OpenSnapshot out,
+                           check_snapshot(std::move(file), path, skip_hash_check, parts));
+  out.lock = std::move(lock);
+  return out;
+}
+
+absl::StatusOr<OpenSnapshot> check_snapshot(std::unique_ptr<base::File> file,
+                                            const std::string& path, bool skip_hash_check,
+                                            const Parts& parts) {
+  OpenSnapshot out;
   KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
   if (!skip_hash_check) KEELSON_RETURN_IF_ERROR(check_trailer(path, *file, size, parts.digests));
   auto rows = native::CheckpointFile::open(std::move(file));

@@ -31,6 +31,10 @@ struct OpenSnapshot {
 // the caller has locked it already, it must not be in use.
 absl::StatusOr<OpenSnapshot> open_snapshot(const std::string& path, bool skip_hash_check,
                                            bool locked_by_caller, const Parts& parts);
+// Likewise for a file that is open already, without a lock. `path` is only for messages.
+absl::StatusOr<OpenSnapshot> check_snapshot(std::unique_ptr<base::File> file,
+                                            const std::string& path, bool skip_hash_check,
+                                            const Parts& parts);
 
 // Writes `rows` into the empty `file`, encrypted with `keys`. Not durable until synced.
 absl::Status write_database(const backends::CheckpointSource& rows,

@@ -27,13 +27,20 @@ class SnapshotSource final : public Source {
     reading_back_ = true;
   }
 
+  // Reads this file instead of opening the path. REQUIRES: before open().
+  void read_from(std::unique_ptr<base::File> file) { given_ = std::move(file); }
+
   absl::Status open() override {
-    KEELSON_ASSIGN_OR_RETURN(file_, open_snapshot(path_, skip_hash_check_, reading_back_, parts_));
+    KEELSON_ASSIGN_OR_RETURN(
+        file_, given_ != nullptr
+                   ? check_snapshot(std::move(given_), path_, skip_hash_check_, parts_)
+                   : open_snapshot(path_, skip_hash_check_, reading_back_, parts_));
     return base::with_context(path_, open_keys());
   }
 
   absl::Status load(State& state) override {
-    crypt::DecryptingReader decrypted(*file_.rows, keys_ != nullptr ? keys_ : key_manager_.keys());
+    state.encrypt_with(keys_ != nullptr ? keys_ : key_manager_.keys());
+    crypt::DecryptingReader decrypted(*file_.rows, state.keys());
     const absl::Status status =
         file_.rows->sealed() ? state.install(decrypted) : state.install(*file_.rows);
     // A corrupt file is the cause of any other error.
@@ -55,6 +62,7 @@ class SnapshotSource final : public Source {
   crypt::KeyManager key_manager_;
   std::shared_ptr<const crypt::Keys> keys_;
   bool reading_back_ = false;
+  std::unique_ptr<base::File> given_;
   OpenSnapshot file_;
 };
 
@@ -72,6 +80,15 @@ std::unique_ptr<Source> make_snapshot_source(const std::string& file, bool skip_
                                              const crypt::KeyManagerOptions& encryption,
                                              const Parts& parts) {
   return std::make_unique<SnapshotSource>(file, skip_hash_check, encryption, parts);
+}
+
+std::unique_ptr<Source> make_snapshot_source(std::unique_ptr<base::File> file,
+                                             const std::string& name,
+                                             const crypt::KeyManagerOptions& encryption,
+                                             const Parts& parts) {
+  auto source = std::make_unique<SnapshotSource>(name, false, encryption, parts);
+  source->read_from(std::move(file));
+  return source;
 }
 
 }  // namespace keelson::migrate

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "api/model/etcd_channel.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "backends/transfer/migrate/endpoint.h"
 #include "backends/transfer/migrate/parts.h"
@@ -21,19 +22,35 @@ class Source {
   virtual absl::Status open() = 0;
   // Its log has no leader; see State.
   virtual bool leaderless() const { return false; }
-  // Fills an empty state. REQUIRES: open() succeeded.
+  // Fills an empty state, and gives it the keys that encrypt the source. REQUIRES: open()
+  // succeeded.
   virtual absl::Status load(State& state) = 0;
+  // The last ID of kine's table, if that is the source and no kine may be running; otherwise 0.
+  // REQUIRES: load() succeeded.
+  virtual int64_t final_kine_id() const { return 0; }
 };
 
 // How a running server is reached: the process knows, this module has no network.
 struct EtcdAccess {
   // Takes a snapshot into an empty file, with its digest.
   std::function<absl::Status(const std::string& endpoint, base::File& file)> fetch;
-  std::string folder = "/tmp";  // of the file, which is removed at the end
+  std::function<absl::StatusOr<model::Dial>(const std::string& endpoint)> dial;
+  std::string folder = "/tmp";  // of the file
 };
+
+// Fetches a snapshot into a file that has no name, and whose key is only in this process. So no
+// Secret stays behind, however the process ends.
+absl::StatusOr<std::unique_ptr<base::File>> download_snapshot(const std::string& endpoint,
+                                                              const EtcdAccess& access,
+                                                              const Parts& parts);
 
 // `encryption` names the configuration that decrypts an encrypted source.
 std::unique_ptr<Source> make_snapshot_source(const std::string& file, bool skip_hash_check,
+                                             const crypt::KeyManagerOptions& encryption,
+                                             const Parts& parts);
+// Likewise for a file that is open already. `name` is for messages.
+std::unique_ptr<Source> make_snapshot_source(std::unique_ptr<base::File> file,
+                                             const std::string& name,
                                              const crypt::KeyManagerOptions& encryption,
                                              const Parts& parts);
 std::unique_ptr<Source> make_etcd_source(const std::string& endpoint, const EtcdAccess& access,

@@ -55,6 +55,7 @@ class SqlSource final : public Source {
     const sql::CheckpointHeader& header = (*rows)->header();
     if (header.applied_index != 0) KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(**rows)));
     KEELSON_RETURN_IF_ERROR(replay(header.at, state));
+    state.encrypt_with(key_manager_.keys());
     at_.session->rollback();
     // A supervisor may have restarted a server in the meantime.
     return check_unused();

@@ -21,6 +21,7 @@ class KineSource final : public Source {
   }
 
   absl::Status load(State& state) override { return base::with_context(shown(from_), read(state)); }
+  int64_t final_kine_id() const override { return in_use_ ? 0 : last_id_; }
 
  private:
   absl::Status check_table() {
@@ -37,6 +38,7 @@ class KineSource final : public Source {
       return in_use_ ? table_->walk_contiguous(values, visit) : table_->walk(values, visit);
     });
     KEELSON_RETURN_IF_ERROR(reader.load(state));
+    KEELSON_ASSIGN_OR_RETURN(last_id_, table_->last_id());
     table_->rollback();
     // A supervisor may have restarted kine in the meantime.
     return in_use_ ? absl::OkStatus() : table_->check_unused();
@@ -46,6 +48,7 @@ class KineSource final : public Source {
   const bool in_use_;
   const Parts parts_;
   std::unique_ptr<KineTable> table_;
+  int64_t last_id_ = 0;
 };
 
 }  // namespace

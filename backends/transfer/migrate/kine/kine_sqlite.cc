@@ -23,8 +23,8 @@ absl::Status read_status(const absl::Status& error) {
 
 class SqliteKineTable final : public KineTable {
  public:
-  SqliteKineTable(std::string path, KineUse use, base::Digests& digests)
-      : path_(std::move(path)), use_(use), digests_(digests) {}
+  SqliteKineTable(std::string path, KineUse use, const Parts& parts)
+      : path_(std::move(path)), use_(use), parts_(parts) {}
 
   absl::Status connect() {
     // In WAL mode only the exclusive lock shows whether another process has the file open.
@@ -35,7 +35,7 @@ class SqliteKineTable final : public KineTable {
     std::span<const std::string_view> setup = kExclusive;
     if (use_ == KineUse::kShared) setup = kReadOnly;
     KEELSON_ASSIGN_OR_RETURN(session_,
-                             sqlite::SqliteSession::open(path_, {writer_, digests_},
+                             sqlite::SqliteSession::open(path_, {writer_, parts_.digests},
                                                          {setup, 500, use_ == KineUse::kCreate}));
     return absl::OkStatus();
   }
@@ -44,8 +44,13 @@ class SqliteKineTable final : public KineTable {
     const absl::StatusOr<bool> found = session_->has_table("kine");
     return found.ok() ? found : read_status(found.status());
   }
-  // The exclusive lock that connect() took keeps kine out.
-  absl::Status check_unused() override { return absl::OkStatus(); }
+  // The exclusive lock that connect() took keeps kine out. But outside WAL mode, a running kine
+  // holds no lock between its statements, and goes on once that one is released.
+  absl::Status check_unused() override {
+    const std::string opener = parts_.find_opener != nullptr ? parts_.find_opener(path_) : "";
+    if (opener.empty()) return absl::OkStatus();
+    return absl::FailedPreconditionError("the file is in use by " + opener + "; stop kine first");
+  }
 
   absl::Status begin_snapshot() override {
     return read_status(session_->begin(sql::Isolation::kSnapshot));
@@ -101,7 +106,7 @@ class SqliteKineTable final : public KineTable {
 
   const std::string path_;
   const KineUse use_;
-  base::Digests& digests_;
+  const Parts parts_;
   sqlite::WriterLock writer_;
   std::unique_ptr<sql::Session> session_;
 };
@@ -118,7 +123,7 @@ absl::Status create_private_file(const std::string& path, const Parts& parts) {
 absl::Status check_wal_visible(const std::string& path, const Parts& parts) {
   KEELSON_ASSIGN_OR_RETURN(const std::string resolved, parts.files.resolve(path));
   if (parts.files.exists(resolved + "-wal") ||
-      !is_busy(SqliteKineTable(path, KineUse::kRead, parts.digests).connect())) {
+      !is_busy(SqliteKineTable(path, KineUse::kRead, parts).connect())) {
     return absl::OkStatus();
   }
   return absl::FailedPreconditionError(
@@ -136,7 +141,7 @@ absl::StatusOr<std::unique_ptr<KineTable>> open_kine_sqlite(const std::string& p
     return absl::NotFoundError(path + " does not exist");
   }
   if (use == KineUse::kShared) KEELSON_RETURN_IF_ERROR(check_wal_visible(path, parts));
-  auto table = std::make_unique<SqliteKineTable>(path, use, parts.digests);
+  auto table = std::make_unique<SqliteKineTable>(path, use, parts);
   const absl::Status error = table->connect();
   if (is_busy(error)) {
     return absl::FailedPreconditionError(
