@@ -152,6 +152,9 @@ class StoreHealth {
   virtual StoreStatus status() = 0;
   // Whether clients must authenticate. Cheap enough for every request.
   virtual bool auth_required() const = 0;
+  // Whether a quorum agrees on other data than this member's. The store itself goes on, so that
+  // members can compare again; the services must refuse clients. Cheap enough for every request.
+  virtual bool differs_from_quorum() const { return false; }
   // Completes once every write that was acknowledged before the call is visible to reads.
   virtual void read_barrier(base::Done<Error> done) = 0;
 };

@@ -312,6 +312,17 @@ absl::StatusOr<bool> PostgresSession::has_foreign_table(std::string_view table) 
   return has_rows("SELECT 1 FROM pg_tables WHERE tablename = $1", {sql::Text{table}});
 }
 
+absl::StatusOr<std::vector<std::string>> PostgresSession::readable_tables(std::string_view table) {
+  std::vector<std::string> names;
+  KEELSON_RETURN_IF_ERROR(
+      execute("SELECT quote_ident(n.nspname) || '.' || quote_ident(c.relname) FROM pg_class c "
+              "JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind = 'r' AND "
+              "CAST(c.relname AS TEXT) = CAST($1 AS TEXT) AND "
+              "has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')",
+              {sql::Text{table}}, [&](const sql::Row& row) { names.emplace_back(row.text(0)); }));
+  return names;
+}
+
 absl::StatusOr<std::string> PostgresSession::find_table_without_key(
     std::span<const std::string_view> tables) {
   std::set<std::string, std::less<>> indexed;

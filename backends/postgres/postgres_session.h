@@ -47,6 +47,7 @@ class PostgresSession final : public sql::Session {
   absl::StatusOr<bool> lock(bool wait) override;
   absl::StatusOr<bool> has_table(std::string_view table) override;
   absl::StatusOr<bool> has_foreign_table(std::string_view table) override;
+  absl::StatusOr<std::vector<std::string>> readable_tables(std::string_view table) override;
   absl::StatusOr<sql::DatabaseSize> size() override;
   absl::StatusOr<sql::ServerIdentity> identify() override;
   absl::Status block_appends() override;

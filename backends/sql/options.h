@@ -13,6 +13,7 @@
 #include "api/base/metrics.h"
 #include "api/base/random.h"
 #include "api/base/threads.h"
+#include "backends/sql/tables/found_store.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 
 namespace keelson::sql {
@@ -42,6 +43,10 @@ struct SqlOptions {
   base::Duration survey_interval = std::chrono::seconds(5);
   // For the position file (position_file.h). Created if it is missing. "": there is no such file.
   std::string data_dir;
+  std::string backend;  // the value of --backend, for that file
+  // Called by start() before anything is created or changed. An error ends the start. Empty: any
+  // store is served, and a missing one is created.
+  std::function<absl::Status(const FoundStore&)> admit;
   // Reading the log pauses while more bytes than this wait to be applied. 0: never.
   size_t max_unapplied_bytes = 0;
 

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "backends/sql/log/log_loop.h"
 #include "backends/sql/log/member.h"
@@ -116,22 +115,18 @@ absl::Status SqlLog::retry_conflicts(absl::FunctionRef<absl::Status()> step) {
 
 absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
   SavedPosition saved = position_saver_.read();
-  const ClusterId last_cluster = saved.memory.cluster;
   KEELSON_ASSIGN_OR_RETURN(const Choice choice, survey_.choose_first_server(saved));
   KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<Session> session, database_->connect({}));
-  KEELSON_RETURN_IF_ERROR(refuse_kine(*session));
+  KEELSON_ASSIGN_OR_RETURN(const FoundStore found, find_store(*session));
+  if (env_.options.admit) KEELSON_RETURN_IF_ERROR(env_.options.admit(found));
   KEELSON_RETURN_IF_ERROR(retry_conflicts([&] { return prepare_schema(*session, env_.random); }));
+  if (found.kine_has_written())
+    KEELSON_RETURN_IF_ERROR(retry_conflicts([&] { return disown_kine_table(*session); }));
   KEELSON_ASSIGN_OR_RETURN(cluster_, read_cluster_id(*session));
   if (saved.memory.cluster == cluster_) {
     guard_.set_saved_position(saved.position);
     progress_.set_bumped(saved.bumped);
   } else {
-    if (last_cluster != ClusterId()) {
-      KEELSON_LOG(env_.logger, kWarn,
-                  "the database holds a new or another store than at the last start",
-                  {"last-cluster-id", base::hex_id(last_cluster.value())},
-                  {"last-seq", saved.position.seq});
-    }
     saved.memory = {};
     saved.memory.cluster = cluster_;
   }

@@ -143,7 +143,7 @@ func TestStoreEmptiedInPlace(t *testing.T) {
 	for _, folder := range []string{"wal", "snap"} {
 		harness.Must(t, os.RemoveAll(filepath.Join(server.DataDir, "member", folder)))
 	}
-	harness.Must(t, server.Start())
+	harness.StartAccepted(t, server, lacksWrites)
 	d.backUp(server)
 	expectText(t, d.fail("restore", "--data-dir", t.TempDir()), asks)
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -100,6 +102,38 @@ func (d destination) awaitWarning(server *harness.Server, timeline string) warni
 	return warning{timeline, match[1], match[2]}
 }
 
+// expectRefusal starts a server that lacks the writes of a timeline, and returns the restore command that it prints.
+func (d destination) expectRefusal(server *harness.Server, timeline string) warning {
+	d.t.Helper()
+	return refusalIn(d.t, harness.ExpectRefusal(d.t, server, lacksWrites), timeline)
+}
+
+func refusalIn(t *testing.T, log, timeline string) warning {
+	t.Helper()
+	match := regexp.MustCompile("`(keelson restore [^`]*--timeline=" + timeline + " [^`]*)`").FindStringSubmatch(log)
+	if match == nil {
+		t.Fatalf("no command for %s in:\n%s", timeline, log)
+	}
+	return warning{timeline: timeline, restore: strings.ReplaceAll(match[1], `\"`, `"`)}
+}
+
+// startUnreachable starts servers while every request to the destination fails, so that they cannot know what they lack.
+func (d destination) startUnreachable(servers ...*harness.Server) {
+	d.t.Helper()
+	defer d.breakDown()()
+	harness.Must(d.t, harness.StartAll(servers...))
+}
+
+// breakDown puts a link to itself in the place of the directory.
+func (d destination) breakDown() (repair func()) {
+	harness.Must(d.t, os.Rename(d.url, d.url+".down"))
+	harness.Must(d.t, os.Symlink(d.url, d.url))
+	return func() {
+		harness.Must(d.t, os.Remove(d.url))
+		harness.Must(d.t, os.Rename(d.url+".down", d.url))
+	}
+}
+
 // expectQuiet first waits until each server has archived a new write, so that it has made its decision.
 func (d destination) expectQuiet(servers ...*harness.Server) {
 	d.t.Helper()
@@ -118,7 +152,7 @@ func (d destination) expectNeverWarned(servers ...*harness.Server) {
 	d.t.Helper()
 	d.expectQuiet(servers...)
 	for _, server := range servers {
-		if strings.Contains(server.Log(), lacksWrites) {
+		if strings.Contains(server.Log(), "dismiss-command") {
 			d.t.Fatalf("%s has warned about missing writes:\n%s", server.Name, server.LogTail(4000))
 		}
 	}
@@ -154,7 +188,7 @@ func (d destination) switchToRestored(server *harness.Server, w warning) {
 	}
 }
 
-// TestStoreOlderThanItsBackup sets a store back. It used to start a new timeline without a word.
+// TestStoreOlderThanItsBackup sets a store back. It used to serve the old data, and to give out its revisions again.
 func TestStoreOlderThanItsBackup(t *testing.T) {
 	t.Parallel()
 	for _, kind := range harness.DurableBackends {
@@ -176,8 +210,18 @@ func TestStoreOlderThanItsBackup(t *testing.T) {
 			harness.Must(t, server.Stop())
 
 			setBack()
-			harness.Must(t, server.Start())
-			d.switchToRestored(server, d.awaitWarning(server, own))
+			var remedy warning
+			if kind.Remote() { // to the instance, this is a failover that has lost writes
+				harness.Must(t, server.Start())
+				remedy = d.awaitWarning(server, own)
+			} else {
+				d.expectRefusal(server, own)
+				// The refusal stands without the destination, and after the bump that a copied SQLite file gets.
+				repair := d.breakDown()
+				remedy = d.expectRefusal(server, own)
+				repair()
+			}
+			d.switchToRestored(server, remedy)
 			harness.Must(t, server.Start())
 			expectKeys(t, connect(t, server), wanted)
 			d.expectQuiet(server)
@@ -198,8 +242,7 @@ func TestStoreOlderThanARestore(t *testing.T) {
 	restored := d.list()[1].Name
 	server.Kill()
 	setBack()
-	harness.Must(t, server.Start())
-	d.awaitWarning(server, restored)
+	d.expectRefusal(server, restored)
 }
 
 // TestEmptyStore starts a server without its data. An SQL store then even has a new cluster ID.
@@ -211,19 +254,57 @@ func TestEmptyStore(t *testing.T) {
 			d := destination{t: t, url: filepath.Join(t.TempDir(), "the store's backups")}
 			server, _ := d.serve(kind)
 			wanted, own := writeLater(t, server), d.unbroken().Name
-			// The second empty store lacks nothing of the first, but inherits its warning.
-			for range 2 {
-				harness.Must(t, server.Stop())
-				emptyStore(t, server)
-				harness.Must(t, server.Start())
-				awaitMetric(t, server, missingWrites, 1)
-			}
-			d.switchToRestored(server, d.awaitWarning(server, own))
+			harness.Must(t, server.Stop())
+			emptyStore(t, server)
+			d.expectRefusal(server, own)
+			d.switchToRestored(server, d.expectRefusal(server, own))
 			harness.Must(t, server.Start())
 			expectKeys(t, connect(t, server), wanted)
 			d.expectQuiet(server)
 		})
 	}
+}
+
+// TestAcceptedStore goes on without the writes, by the same step on every backend. The flag does not cover the next accident.
+func TestAcceptedStore(t *testing.T) {
+	t.Parallel()
+	for _, kind := range harness.DurableBackends {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			d := newDirectory(t)
+			server, client := d.serve(kind)
+			writeLater(t, server)
+			lost := put(t, client, "last", "")
+			harness.Must(t, server.Stop())
+			emptyStore(t, server)
+			harness.StartAccepted(t, server, lacksWrites)
+			if next := put(t, connect(t, server), "next", ""); kind.SQL() && next <= lost {
+				t.Errorf("a write has revision %d, and a lost one had %d", next, lost)
+			}
+			d.expectQuiet(server)
+			harness.Must(t, server.Restart())
+			d.expectQuiet(server)
+
+			harness.Must(t, server.Stop())
+			emptyStore(t, server)
+			harness.ExpectRefusal(t, server, lacksWrites)
+		})
+	}
+}
+
+// TestRestartWhileTheDestinationHangs must serve, and soon: a destination that does not respond is no evidence.
+func TestRestartWhileTheDestinationHangs(t *testing.T) {
+	t.Parallel()
+	silent := harness.MustValue(net.Listen("tcp", "127.0.0.1:0"))(t)
+	defer silent.Close()
+	d := destination{t: t, url: "s3://bucket/store?region=us-east-1&endpoint=http://" + silent.Addr().String(),
+		env: []string{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=secret"}}
+	server := harness.Start(t, d.options(harness.Native))
+	put(t, connect(t, server), "key", "")
+	server.Kill()
+	harness.Must(t, server.Start())
+	expectText(t, server.Log(), "the destination does not respond")
+	put(t, connect(t, server), "key", "")
 }
 
 // TestWarningLastsUntilItIsDismissed outlives restarts, a compaction, a move and retention, with encrypted keys.
@@ -237,7 +318,7 @@ func TestWarningLastsUntilItIsDismissed(t *testing.T) {
 	wanted, own := writeLater(t, server), d.unbroken().Name
 	harness.Must(t, server.Stop())
 	emptyStore(t, server)
-	harness.Must(t, server.Start())
+	d.startUnreachable(server)
 	d.awaitWarning(server, own)
 
 	var last int64
@@ -270,7 +351,43 @@ func TestWarningLastsUntilItIsDismissed(t *testing.T) {
 	d.decode(new(any), "backup", "prune", "--remove-timeline="+own)
 }
 
-// TestClusterOlderThanItsBackup has every member warn, whichever writes, and restores the cluster by their commands.
+// TestEmptyClusterIsRefused restarts its members as a supervisor would. One code accepts the store on all of them, and a
+// member that joins later needs none.
+func TestEmptyClusterIsRefused(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	members := harness.StartCluster(t, d.options(harness.Native), 3)
+	writeLater(t, members[0])
+	for _, member := range members {
+		harness.Must(t, member.Stop())
+		emptyStore(t, member)
+	}
+	results := make(chan error)
+	for _, member := range members {
+		member.ReadyTimeout = 15 * time.Second // the last one may be left without a quorum
+		go func() { results <- member.Start() }()
+	}
+	var logs string
+	for range members {
+		err := <-results
+		if err == nil {
+			t.Fatal("a member serves the empty store")
+		}
+		logs += err.Error()
+	}
+	accept := harness.AcceptFlag(t, logs)
+	for _, member := range members[:2] {
+		member.Flags, member.ReadyTimeout = append(slices.Clone(member.Flags), accept), harness.Timeout
+	}
+	harness.Must(t, harness.StartAll(members[:2]...))
+	d.expectQuiet(members[:2]...)
+	members[2].ReadyTimeout = harness.Timeout
+	harness.Must(t, members[2].Start())
+	d.expectQuiet(members...)
+}
+
+// TestClusterOlderThanItsBackup starts while the destination is down. Every member then warns, whichever writes, and their
+// commands restore the cluster.
 func TestClusterOlderThanItsBackup(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)
@@ -280,7 +397,7 @@ func TestClusterOlderThanItsBackup(t *testing.T) {
 		member.Kill()
 		emptyStore(t, member)
 	}
-	harness.Must(t, harness.StartAll(members...))
+	d.startUnreachable(members...)
 	for _, member := range members {
 		d.awaitWarning(member, own)
 	}
@@ -314,8 +431,7 @@ func TestForcedWhileBehind(t *testing.T) {
 	members[1].Kill()
 	flags := slices.Clone(survivor.Flags)
 	survivor.Flags = append(survivor.Flags, "--force-new-cluster")
-	harness.Must(t, survivor.Start())
-	w := d.awaitWarning(survivor, own)
+	w := d.expectRefusal(survivor, own)
 	survivor.Flags = flags
 	d.switchToRestored(survivor, w)
 	harness.Must(t, survivor.Start())
@@ -323,7 +439,7 @@ func TestForcedWhileBehind(t *testing.T) {
 }
 
 // TestOldDirectoryUnderAMount starts on the directory that the data was copied from, as when the new disk is not mounted.
-// That store continues its old timeline. The warning ends when the disk is back.
+// That store would continue its old timeline. The disk needs no further step when it is back.
 func TestOldDirectoryUnderAMount(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)
@@ -334,15 +450,16 @@ func TestOldDirectoryUnderAMount(t *testing.T) {
 		harness.Must(t, server.Stop())
 		harness.Must(t, os.Rename(server.DataDir, server.DataDir+previous))
 		harness.Must(t, os.Rename(server.DataDir+next, server.DataDir))
-		harness.Must(t, server.Start())
 	}
 	harness.Execute(t, "cp", "-a", server.DataDir, server.DataDir+".disk")
 	use(".disk", ".below")
+	harness.Must(t, server.Start())
 	writeLater(t, server)
 	d.expectNeverWarned(server)
 	use(".below", ".disk")
-	d.awaitWarning(server, d.list()[1].Name)
+	d.expectRefusal(server, d.list()[1].Name)
 	use(".disk", ".below")
+	harness.Must(t, server.Start())
 	d.expectQuiet(server)
 }
 
@@ -355,8 +472,7 @@ func TestEmptyStoreOnAnotherMachine(t *testing.T) {
 	own := d.unbroken().Name
 	server.Kill()
 	server.DataDir += ".elsewhere"
-	harness.Must(t, server.Start())
-	d.awaitWarning(server, own)
+	d.expectRefusal(server, own)
 }
 
 // TestFailoverLosesArchivedWrites sets the database back under a running instance.

@@ -14,7 +14,7 @@ import (
 	"keelson/compat/upgrade"
 )
 
-// The tests of this file are those in which the warning about missing writes must not appear.
+// The tests of this file are those in which neither the refusal nor the warning about missing writes must appear.
 
 var bumpFlags = []string{"--bump-revision=1000000000", "--mark-compacted"}
 
@@ -74,7 +74,7 @@ func TestRestoreInPlaceIsQuiet(t *testing.T) {
 		{"earlier", all, command(func(point earlyPoint) []string { return []string{"restore", toTime(point.time)} })},
 		{"migrate", native, migrate(byTheManual...)},
 		{"migrate", harness.SQLBackends, migrate(bumpFlags...)},
-		{"migrate without a bump", []harness.Kind{harness.Native, harness.SQLite}, migrate()},
+		{"migrate without a bump", []harness.Kind{harness.Native, harness.SQLite}, migrate("--bump-revision=0")},
 		{"etcdutl", native, etcdutl(byTheManual...)},
 		{"etcdutl with the old token and no bump", native, etcdutl()},
 	} {
@@ -266,7 +266,7 @@ func TestUpgradeIsQuiet(t *testing.T) {
 	writeLater(t, server)
 	harness.Must(t, server.Stop())
 	emptyStore(t, server)
-	harness.Must(t, server.Start())
+	d.startUnreachable(server)
 	awaitArchived(t, server, put(t, connect(t, server), "second", ""))
 	harness.Must(t, server.Stop())
 	for path, content := range d.files("") {
@@ -284,7 +284,7 @@ func TestUpgradeIsQuiet(t *testing.T) {
 	// A rollback continues a timeline that has a warning, and the next upgrade shows it again.
 	harness.Must(t, server.Stop())
 	emptyStore(t, server)
-	harness.Must(t, server.Start())
+	d.startUnreachable(server)
 	second := d.list()[1].Name
 	d.awaitWarning(server, second)
 	for _, binary := range []string{options.Binary, server.Binary} {

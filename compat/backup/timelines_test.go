@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -240,23 +241,38 @@ func TestFullDestination(t *testing.T) {
 	d.expectRestore(harness.Native, readKeys(t, client))
 }
 
-// TestEmptiedDestination removes all backups under a running server, which must not go on without a full backup.
+// TestEmptiedDestination loses the volume of the backups. The server used to begin a timeline below the mount point, and to
+// report healthy backups.
 func TestEmptiedDestination(t *testing.T) {
 	t.Parallel()
-	d := newDirectory(t)
-	server, client := d.serve(harness.Native)
-	awaitArchived(t, server, put(t, client, "a", ""))
-	harness.Must(t, os.Rename(d.url, d.url+".moved"))
-	put(t, client, "b", "")
-	harness.Eventually(t, func() error {
-		if r := d.run("backup", "verify"); r.code != 0 {
-			return errors.New(r.stdout + r.stderr)
-		}
-		return nil
-	})
-	d.awaitTime(time.Now())
-	d.expectRestore(harness.Native, readKeys(t, client))
-	awaitMetric(t, server, "keelson_backup_gaps_total", 1)
+	for _, kind := range []harness.Kind{harness.Native, harness.SQLite} {
+		t.Run(string(kind), func(t *testing.T) {
+			t.Parallel()
+			d := newDirectory(t)
+			server, client := d.serve(kind)
+			awaitArchived(t, server, put(t, client, "a", ""))
+			unmount := func() {
+				harness.Must(t, server.Stop())
+				harness.Must(t, os.Rename(d.url, d.url+".volume"))
+				harness.Must(t, os.Mkdir(d.url, 0o700))
+				harness.Must(t, server.Start())
+				put(t, client, "b", "")
+				harness.Await(t, "a finding", func() bool { return strings.Contains(d.doctor(server), "the destination is empty") })
+				if files := d.files(""); len(files) != 0 {
+					t.Fatalf("the server has written below the mount point: %v", files)
+				}
+			}
+			unmount()
+			harness.Must(t, syscall.Rename(d.url+".volume", d.url))
+			awaitArchived(t, server, put(t, client, "c", ""))
+			d.unbroken()
+
+			unmount()
+			d.backUp(server)
+			d.awaitTime(time.Now())
+			d.expectRestore(harness.Native, readKeys(t, client))
+		})
+	}
 }
 
 // TestRemovedFullBackups leaves the head, as when a destination is emptied just before the server replaces that.

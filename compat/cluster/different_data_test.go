@@ -3,12 +3,15 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"keelson/compat/harness"
 )
@@ -215,6 +218,64 @@ func TestDifferentDataIsReported(t *testing.T) {
 	})
 	f.remove(spoiled)
 	healthy.awaitDifferingPeers(t, 0)
+}
+
+// TestAMemberOutsideItsQuorumServesOnlyInspection has a member with a changed value. It logged the difference, and went on
+// giving that value to linearizable reads.
+func TestAMemberOutsideItsQuorumServesOnlyInspection(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 3)
+	healthy, spoiled := f.members[0], f.members[2]
+	f.spoilMember(spoiled)
+	spoiled.dropSum(t)
+	harness.Must(t, spoiled.Start())
+	harness.Must(t, spoiled.AwaitLog("a quorum agrees on other data", recovery))
+	expectOnlyInspection := func() {
+		kv := pb.NewKVClient(harness.MustDial(t, spoiled.Server))
+		_, err := kv.Range(t.Context(), &pb.RangeRequest{Key: []byte("key")})
+		expectRefusal(t, err, "other data than a quorum")
+		_, err = kv.Put(t.Context(), &pb.PutRequest{Key: []byte("other")})
+		expectRefusal(t, err, "other data than a quorum")
+		own := harness.MustValue(kv.Range(t.Context(), &pb.RangeRequest{Key: []byte("key"), Serializable: true}))(t)
+		harness.Must(t, harness.Expect(string(own.Kvs[0].Value) == "the wrong value", "it has %v", own.Kvs))
+		ready := harness.MustValue(http.Get(spoiled.ClientURL + "/readyz"))(t)
+		defer ready.Body.Close()
+		harness.Must(t, harness.Expect(ready.StatusCode == http.StatusServiceUnavailable, "/readyz: %s", ready.Status))
+	}
+	expectOnlyInspection()
+
+	// The healthy members must not take the difference for their own, and the odd one must not lead them.
+	harness.Must(t, healthy.Restart())
+	healthy.awaitDifferingPeers(t, 1)
+	healthy.expectValue(t, "key", "the right value")
+	harness.Retry(t, func(ctx context.Context) error {
+		_, err := f.leader().client.MoveLeader(ctx, spoiled.id)
+		return err
+	})
+	harness.Await(t, "another leader", func() bool { return f.leader() != spoiled })
+
+	// With one peer down, nothing can be compared with a quorum, and the restart must not end the exclusion.
+	healthy.Kill()
+	harness.Must(t, spoiled.Restart())
+	expectOnlyInspection()
+
+	// The operator may still decide for its data.
+	f.killAll()
+	spoiled.Flags = append(spoiled.Flags, "--force-new-cluster")
+	harness.Must(t, spoiled.Start())
+	spoiled.expectValue(t, "key", "the wrong value")
+}
+
+// TestTwoMembersThatDifferGoOn has no quorum that could say which of them is right.
+func TestTwoMembersThatDifferGoOn(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, harness.Native, 2)
+	spoiled := f.members[1]
+	f.spoilMember(spoiled)
+	spoiled.dropSum(t)
+	harness.Must(t, spoiled.Start())
+	spoiled.awaitDifferingPeers(t, 1)
+	spoiled.expectValue(t, "key", "the wrong value")
 }
 
 // TestMembersSetBackToDifferentMoments starts two older copies first. The third has committed other entries at the indexes

@@ -35,16 +35,7 @@ func (m *member) expectValue(t *testing.T, key, want string) {
 // expectRefusal starts a member that must exit with all of these words, and without having served.
 func (m *member) expectRefusal(t *testing.T, words ...string) {
 	t.Helper()
-	before := len(m.Log())
-	err := m.Start()
-	if err == nil || !strings.Contains(err.Error(), "ended before it was ready") {
-		t.Fatalf("the start of %s: %v", m.Name, err)
-	}
-	for _, word := range words {
-		if log := m.Log()[before:]; !strings.Contains(log, word) {
-			t.Errorf("the log lacks %q:\n%s", word, log)
-		}
-	}
+	harness.ExpectRefusal(t, m.Server, words...)
 }
 
 func copyDirectory(t *testing.T, from, to string) {

@@ -210,6 +210,7 @@ func migrateSealed(t *testing.T, kind, other harness.Kind) {
 	if code, out := keelson(t, "migrate", from, to, "--encryption-config="+r.config); code != 0 {
 		t.Fatal(out)
 	}
+	next.Flags = []string{"--encryption-config=" + r.config}
 	if found := r.serving(next); found != hash {
 		t.Fatalf("HashKV %d, want %d", found, hash)
 	}
@@ -232,7 +233,7 @@ func TestASealedSnapshot(t *testing.T) {
 func saveSealed(t *testing.T, kind harness.Kind) {
 	r := newRun(t, kind)
 	r.configure(NewKey("secretbox", "key1"))
-	r.restart("--encryption-config="+r.config, "--encryption-seal-snapshots")
+	r.restart("--encryption-config=" + r.config)
 	r.put("a", 50)
 	hash := hashOf(t, r.client, r.server.ClientURL)
 	folder := t.TempDir()
@@ -244,13 +245,14 @@ func saveSealed(t *testing.T, kind harness.Kind) {
 		t.Fatalf("the snapshot holds secrets: %v", err)
 	}
 	next := harness.Options{Kind: harness.Native, Dir: t.TempDir()}
-	arguments := []string{"migrate", "--from=snapshot:" + file, "--to=native:" + filepath.Join(next.Dir, "data")}
+	arguments := []string{"migrate", "--bump-revision=0", "--from=snapshot:" + file, "--to=native:" + filepath.Join(next.Dir, "data")}
 	if code, out := keelson(t, arguments...); code != 1 || !strings.Contains(out, "--encryption-config") {
 		t.Fatalf("without the configuration: exit code %d: %s", code, out)
 	}
 	if code, out := keelson(t, append(arguments, "--encryption-config="+r.config)...); code != 0 {
 		t.Fatal(out)
 	}
+	next.Flags = []string{"--encryption-config=" + r.config}
 	if found := r.serving(next); found != hash {
 		t.Fatalf("HashKV %d, want %d", found, hash)
 	}

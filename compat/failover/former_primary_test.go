@@ -97,9 +97,29 @@ func TestOnlyAnOperatorFallsBackToAFormerPrimary(t *testing.T) {
 
 	before := revision(t, instance)
 	c.servers[1].Kill()
-	harness.MustValue(c.command("bump-revision", "--backend-url="+c.url(0, 1)))(t)
+	harness.MustValue(c.command("bump-revision", "--backend-url="+c.url(0)))(t)
 	expectValue(t, instance, "old")
 	harness.Must(t, harness.Expect(revision(t, instance) > before, "the revision went back"))
+}
+
+// An instance without a position file, as in a new pod, served a former primary at once while the current one was down.
+func TestANewInstanceBesideASilentServer(t *testing.T) {
+	c := startCopies(t, 2)
+	killed := harness.Start(t, c.options(0))
+	put(t, killed, "old")
+	c.copy(0, 1)
+	killed.Kill() // its heartbeat stays on the former primary, as that of an instance that has moved on
+	c.write(1, "new")
+	c.servers[1].Kill()
+	pod := harness.PrepareForTest(t, c.options(0, 1))
+	expectRefusal(t, pod, "may be a former primary")
+	out, err := c.command("migrate", "--from="+c.url(0, 1), "--to=snapshot:"+t.TempDir()+"/copy")
+	harness.Must(t, harness.Expect(err != nil && strings.Contains(out, "may be a former primary"), "migrate: %v: %s", err, out))
+
+	harness.Must(t, c.servers[1].Start())
+	harness.Must(t, pod.Start())
+	c.servers[0].Kill()
+	expectValue(t, harness.Start(t, c.options(0, 1)), "new")
 }
 
 func TestSubcommandsChooseTheServerAsInstancesDo(t *testing.T) {

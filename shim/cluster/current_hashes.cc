@@ -48,9 +48,10 @@ std::vector<model::Member> read_linearizably_on(const PeerCalls& calls,
 }
 
 std::vector<MemberHash> fetch_current_hashes(const PeerCalls& calls,
-                                             const std::vector<model::Member>& members) {
+                                             const std::vector<model::Member>& members,
+                                             Revision revision) {
   const auto send = [&](const peer::Client& client, auto done) {
-    ask_for_hashes(client, members, {calls.cluster, 0, calls.hash_timeout}, std::move(done));
+    ask_for_hashes(client, members, {calls.cluster, revision, calls.hash_timeout}, std::move(done));
   };
   auto hashes = await_results<MemberHash>(calls, calls.hash_timeout, send);
   std::erase_if(hashes,

@@ -32,8 +32,10 @@ struct PeerCalls {
 std::vector<model::Member> read_linearizably_on(const PeerCalls& calls,
                                                 const std::vector<model::Member>& members);
 
-// The hash of each member's newest revision. Members that send none are left out.
+// The hash of each member's newest revision, or else of `revision`. Members that send none are left
+// out.
 std::vector<MemberHash> fetch_current_hashes(const PeerCalls& calls,
-                                             const std::vector<model::Member>& members);
+                                             const std::vector<model::Member>& members,
+                                             Revision revision = 0);
 
 }  // namespace keelson::cluster

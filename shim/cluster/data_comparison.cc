@@ -97,7 +97,8 @@ DataVerdict judge_data(const DataObservation& seen) {
 }
 
 std::vector<PeerVerdict> compare_with_peers(model::Store& store, const PeerCalls& calls,
-                                            const std::vector<model::Member>& peers) {
+                                            const std::vector<model::Member>& peers,
+                                            const std::function<void()>& on_suspicion) {
   std::map<MemberId, DataVerdict> verdicts = compare_once(store, calls, peers);
   std::vector<model::Member> suspects;
   for (const model::Member& peer : peers) {
@@ -105,6 +106,7 @@ std::vector<PeerVerdict> compare_with_peers(model::Store& store, const PeerCalls
     suspects.push_back(peer);
     verdicts.erase(peer.id);
   }
+  if (!suspects.empty() && on_suspicion) on_suspicion();
   if (!suspects.empty() && calls.waiter.sleep(kPauseBeforeSecondLook))
     verdicts.merge(compare_once(store, calls, suspects));
 
@@ -112,6 +114,27 @@ std::vector<PeerVerdict> compare_with_peers(model::Store& store, const PeerCalls
   out.reserve(peers.size());
   for (const model::Member& peer : peers) out.push_back({peer, verdicts[peer.id]});
   return out;
+}
+
+std::vector<model::Member> largest_agreeing_group(const PeerCalls& calls,
+                                                  const std::vector<model::Member>& peers) {
+  std::vector<MemberHash> hashes = fetch_current_hashes(calls, read_linearizably_on(calls, peers));
+  if (hashes.empty()) return {};
+  // While clients write, each has hashed another revision.
+  const auto hashed_revision = [](const MemberHash& each) { return each.reply.hash_revision; };
+  const auto [first, last] = std::ranges::minmax(hashes, {}, hashed_revision);
+  if (hashed_revision(first) != hashed_revision(last))
+    hashes = fetch_current_hashes(calls, peers, hashed_revision(first));
+
+  std::map<std::pair<Revision, uint32_t>, std::vector<model::Member>> groups;
+  std::vector<model::Member> largest;
+  for (const auto& [member, reply] : hashes) {
+    std::vector<model::Member>& group =
+        groups[{last_compaction(reply.compact_revision), reply.hash}];
+    group.push_back(member);
+    if (group.size() > largest.size()) largest = group;
+  }
+  return largest;
 }
 
 }  // namespace keelson::cluster

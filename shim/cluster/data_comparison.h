@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,8 +52,14 @@ struct PeerVerdict {
 };
 
 // One verdict for each of `peers`, in their order. A difference counts only if a second comparison
-// shows one too. Costs each member about as much as the hash of a compaction. Blocks.
+// shows one too; `on_suspicion`, if set, is called before that. Costs each member about as much as
+// the hash of a compaction. Blocks.
 std::vector<PeerVerdict> compare_with_peers(model::Store& store, const PeerCalls& calls,
-                                            const std::vector<model::Member>& peers);
+                                            const std::vector<model::Member>& peers,
+                                            const std::function<void()>& on_suspicion = nullptr);
+
+// The largest group of `peers` that have the same hash as each other. Blocks.
+std::vector<model::Member> largest_agreeing_group(const PeerCalls& calls,
+                                                  const std::vector<model::Member>& peers);
 
 }  // namespace keelson::cluster

@@ -155,6 +155,16 @@ absl::StatusOr<backends::Identity> identity_in(const PeerReport& report,
                                        "; set --max-learners as on the other members");
 }
 
+// A member that has data may lack the flag, because encryption is enabled one member at a time.
+absl::Status refuse_plaintext_copy(const Options& options, const PeerReports& peers) {
+  if (options.has_encryption_config || peers.encrypting_url.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the member at " + peers.encrypting_url +
+      " encrypts its data at rest, and this one would store it in plaintext: pass "
+      "--encryption-config as on that member, or with `identity` as the first provider if "
+      "plaintext is intended");
+}
+
 // The first member of a cluster that has grown since, as kubeadm's do, has no peer in its flags.
 // But running peers dial it ten times a second. A server for this machine alone does not wait.
 absl::Status check_not_dialled(const Options& options, const PeerServer& server, MemberId self) {
@@ -184,6 +194,7 @@ absl::Status await_bootstrap(const Options& options, const base::Runtime& runtim
   KEELSON_RETURN_IF_ERROR(peers.status());
   for (;;) {
     PeerReports& fetched = peers.fetch();
+    KEELSON_RETURN_IF_ERROR(refuse_plaintext_copy(options, fetched));
     absl::Status status = native::check_bootstrap(self, options.peer_urls, fetched.reports);
     if (status.ok()) return peers.versions(self.cluster).status();
     if (!absl::IsUnavailable(status)) return status;
@@ -209,6 +220,7 @@ absl::StatusOr<backends::Identity> join_existing(const Options& options,
   std::vector<PeerReport> reports;
   for (;;) {
     const PeerReports& fetched = peers.fetch();
+    KEELSON_RETURN_IF_ERROR(refuse_plaintext_copy(options, fetched));
     reports = fetched.reports;
     std::erase_if(reports, [](const PeerReport& report) { return report.members.empty(); });
     if (!reports.empty()) break;

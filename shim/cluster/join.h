@@ -1,5 +1,6 @@
 // What a member without data checks with the peers of --initial-cluster before it writes anything:
-// that it has never run under its ID, and that it can work with their version.
+// that it has never run under its ID, that it can work with their version, and that it would not
+// store in plaintext what they encrypt.
 //
 // For the main thread; both functions block.
 #pragma once

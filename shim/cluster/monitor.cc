@@ -28,7 +28,7 @@ AskVersions fetch_versions(PeerServer* peers, model::Cluster& cluster) {
 }  // namespace
 
 Monitor::Monitor(const Options& options, const base::Runtime& runtime, store::RunningStore& store,
-                 PeerServer* peers)
+                 PeerServer* peers, model::EventSink& watches)
     : runtime_(runtime),
       cluster_(store.cluster()),
       hashes_({store.store(), store.cluster(), fetch_hashes(peers), waiter_, runtime.logger,
@@ -41,12 +41,18 @@ Monitor::Monitor(const Options& options, const base::Runtime& runtime, store::Ru
                {options.checks.compactions_every, [this] { hashes_.compactions(); }}},
               waiter_, runtime.clock, runtime.threads) {
   if (peers == nullptr) return;
-  data_check_.emplace(options, runtime, store.store(), store.cluster(),
-                      std::bind_front(&PeerServer::with_client, peers));
+  const auto set_differs = [&store, &watches](bool differs) {
+    store.set_differs_from_quorum(differs);
+    watches.on_leader(!differs);
+  };
+  data_check_.emplace(
+      options, runtime,
+      DataCheck::Dependencies{store.store(), store.cluster(),
+                              std::bind_front(&PeerServer::with_client, peers), set_differs});
 }
 
-absl::Status Monitor::confirm_restore() {
-  return data_check_ ? data_check_->confirm_restore() : absl::OkStatus();
+absl::Status Monitor::compare_at_start() {
+  return data_check_ ? data_check_->compare_at_start() : absl::OkStatus();
 }
 
 // A snapshot or the log may bring a version that the start did not see.

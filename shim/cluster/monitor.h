@@ -18,12 +18,13 @@ namespace keelson::cluster {
 // Ends the process if the cluster version becomes newer than this server.
 class Monitor {
  public:
-  // `peers`: null where there are no other members. All outlive it.
+  // `peers`: null where there are no other members. All outlive it. `watches` learns of a member
+  // that differs from its quorum as of one without a leader, on any thread.
   Monitor(const Options& options, const base::Runtime& runtime, store::RunningStore& store,
-          PeerServer* peers);
+          PeerServer* peers, model::EventSink& watches);
 
-  // Call it once, before the member serves clients. See DataCheck::confirm_restore().
-  absl::Status confirm_restore();
+  // Call it once, before the member serves clients. See DataCheck::compare_at_start().
+  absl::Status compare_at_start();
 
  private:
   void check_version();

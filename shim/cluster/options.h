@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,9 @@ struct Options {
   std::string data_dir;
   bool initialized = false;          // the data directory has a WAL
   bool force_ignores_peers = false;  // --force-new-cluster-ignore-peers
+  bool has_encryption_config = false;
+  // Whether new values are encrypted at rest. Thread-safe. Empty: never.
+  std::function<bool()> encrypts = nullptr;
   size_t max_learners = 1;
   base::Duration election_timeout{0};
   CheckOptions checks;

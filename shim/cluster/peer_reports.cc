@@ -19,6 +19,7 @@ using State = native::PeerReport::State;
 
 constexpr base::Duration kTimeout = std::chrono::seconds(10);  // as in etcd
 constexpr char kStateHeader[] = "x-keelson-starting";
+constexpr char kEncryptsHeader[] = "x-keelson-encrypts";
 constexpr char kEmpty[] = "empty", kRecovering[] = "recovering";
 
 absl::StatusOr<native::PeerReport> parse_report(const base::HttpResult& result) {
@@ -69,7 +70,10 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
       out.errors.push_back(urls[i].second + ": " +
                            (report.ok() ? "still starting" : base::error_text(report.status())));
     }
-    if (report.ok()) out.reports[urls[i].first] = *std::move(report);
+    if (!report.ok()) continue;
+    out.reports[urls[i].first] = *std::move(report);
+    if (!peer::header((*results)[i].response.headers, kEncryptsHeader).empty())
+      out.encrypting_url = urls[i].second;
   }
   return out;
 }
@@ -77,6 +81,10 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
 // An empty list in its place would stop an etcd from asking the next peer.
 base::HttpResponse starting_response(bool has_data) {
   return {503, {{kStateHeader, has_data ? kRecovering : kEmpty}}, "this member is starting\n"};
+}
+
+void announce_encryption(base::HttpResponse& response) {
+  response.headers.emplace_back(kEncryptsHeader, "true");
 }
 
 }  // namespace keelson::cluster

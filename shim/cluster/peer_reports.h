@@ -14,6 +14,7 @@ namespace keelson::cluster {
 struct PeerReports {
   std::vector<native::PeerReport> reports;  // one for each peer, in their order
   std::vector<std::string> errors;          // "URL: reason" for each URL that gave no member list
+  std::string encrypting_url = "";          // of a peer that encrypts at rest; "" if none does
 };
 
 // Asks all URLs at once, and blocks until each has responded or timed out. Not on an I/O thread.
@@ -21,5 +22,8 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
 
 // The response to every peer request while this member starts. Thread-safe.
 base::HttpResponse starting_response(bool has_data);
+
+// Adds to a member list or a starting_response() that this member encrypts at rest. Thread-safe.
+void announce_encryption(base::HttpResponse& response);
 
 }  // namespace keelson::cluster

@@ -108,10 +108,13 @@ PeerServer::PeerServer(const Options& options, const base::Runtime& runtime)
   server.io_threads = 1;
   const auto pages = [this](base::HttpRequest request, auto respond) {
     if (connected_ && inbound_->has_state())
-      return handler_(std::move(request), std::move(respond));
+      return serve_page(std::move(request), std::move(respond));
     if (const auto id = peer::parse_id(peer::header(request.headers, "x-raft-to")))
       dialled_as_ = id->value();
-    respond(starting_response(options_.initialized));
+    base::HttpResponse response = starting_response(options_.initialized);
+    // The keys are not loaded yet, so a member of a new cluster can only tell its flags.
+    if (options_.has_encryption_config && !options_.initialized) announce_encryption(response);
+    respond(std::move(response));
   };
   const auto routes = [this](const base::HttpRequest& head) {
     return connected_ ? routes_(head) : base::HttpStreamHandler();
@@ -123,6 +126,16 @@ PeerServer::PeerServer(const Options& options, const base::Runtime& runtime)
 }
 
 PeerServer::~PeerServer() = default;
+
+void PeerServer::serve_page(base::HttpRequest request,
+                            std::function<void(base::HttpResponse)> respond) {
+  const bool announces = request.path == "/members" && options_.encrypts && options_.encrypts();
+  if (!announces) return handler_(std::move(request), std::move(respond));
+  handler_(std::move(request), [respond = std::move(respond)](base::HttpResponse response) {
+    announce_encryption(response);
+    respond(std::move(response));
+  });
+}
 
 absl::Status PeerServer::listen() {
   transport::TlsOptions tls = options_.peer_tls;

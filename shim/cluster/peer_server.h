@@ -69,6 +69,7 @@ class PeerServer final : private peer::ClusterView {
  private:
   class Link;
   absl::Status listen();
+  void serve_page(base::HttpRequest request, std::function<void(base::HttpResponse)> respond);
   std::string members_json() override;
   std::string cluster_version() override { return cluster_->cluster_version(); }
   std::string storage_version() override;

@@ -364,15 +364,18 @@ constexpr FlagSpec kFlags[] = {
      kKeelson,
      "Let --force-new-cluster go ahead although a quorum of the old cluster is running. Its later "
      "writes are lost, and its members are removed."},
+    {"accept-store", kString, "", "accept-store", kBuilt, kKeelson,
+     "Serve an empty, another or an older store that the server has refused. The value is the code "
+     "that the refusal gives, and applies to that case only."},
     {"encryption-config", kString, "", "encryption-config", kBuilt, kKeelson,
      "Kubernetes EncryptionConfiguration file that selects the resources and keys for encryption "
      "at rest."},
     {"encryption-prefix", kString, "/registry", "encryption-prefix", kBuilt, kKeelson,
-     "Key prefix of the resources in --encryption-config. Set it to kube-apiserver's "
-     "--etcd-prefix."},
-    {"encryption-seal-snapshots", kBool, "false", "encryption-seal-snapshots", kBuilt, kKeelson,
-     "Keep encrypted values encrypted in snapshots. etcd cannot read such snapshots. Requires "
-     "--encryption-config."},
+     "kube-apiserver's --etcd-prefix. The resources in --encryption-config are encrypted under "
+     "other prefixes too, but only under this one is planted plaintext refused."},
+    {"encryption-seal-snapshots", kBool, "true", "encryption-seal-snapshots", kBuilt, kKeelson,
+     "Keep the values that --encryption-config encrypts encrypted in snapshots, which etcd then "
+     "cannot read. If false, snapshots are plaintext."},
     {"backup-url", kString, "", "backup-url", kBuilt, kKeelson,
      "Destination of backups: a directory or s3://BUCKET/PREFIX. Set it on all members."},
     {"backup-schedule", kString, "6h", "backup-schedule", kBuilt, kKeelson,

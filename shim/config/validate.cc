@@ -220,7 +220,9 @@ std::string check_rest(const Values& values) {
            base::duration_text(values.duration("compact-hash-check-time")) + ")";
   }
   if (values.number("io-threads") > 1024) return "--io-threads must be at most 1024";
-  if (values.boolean("encryption-seal-snapshots") && values.text("encryption-config").empty())
+  const bool asks_for_sealing =
+      values.is_set("encryption-seal-snapshots") && values.boolean("encryption-seal-snapshots");
+  if (asks_for_sealing && values.text("encryption-config").empty())
     return "--encryption-seal-snapshots requires --encryption-config";
   return "";
 }

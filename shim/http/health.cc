@@ -108,6 +108,7 @@ void Health::read_through_log(base::Done<model::Error> done) {
   const model::StoreStatus status = store_.status();
   if (status.stuck || std::ranges::count(status.errors, model::kDiskStalledFault) > 0)
     return std::move(done)(model::Error::kTimeout);
+  if (store_.differs_from_quorum()) return std::move(done)(model::Error::kDiffersFromQuorum);
   if (status.repairing) return std::move(done)(model::Error::kValueUnreadable);
   store_.read_barrier(std::move(done));
 }

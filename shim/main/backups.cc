@@ -15,6 +15,15 @@
 
 namespace keelson::main {
 
+namespace {
+
+std::string state_folder(const Startup& startup) {
+  if (!startup.backend().durable) return "";
+  return startup.backend().raft ? startup.data_dir() + "/member" : startup.data_dir();
+}
+
+}  // namespace
+
 absl::Status check_backup_flags(const config::Values& flags) {
   using std::chrono::milliseconds, std::chrono::minutes;
   const std::string &url = flags.text("backup-url"), &schedule = flags.text("backup-schedule");
@@ -53,6 +62,10 @@ absl::Status Backups::open() {
   options.started_empty = options.has_leader && !startup.initialized;
   options.location = [this] { return store_location(components_.startup, components_.runtime); };
   KEELSON_ASSIGN_OR_RETURN(options.place, store_place(startup, components_.runtime));
+  state_ = std::make_unique<backup::MemberState>(state_folder(startup), url, components_.runtime);
+  options.state = state_.get();
+  // A restored member may be restarted before it has a leader, and then looks like a used one.
+  if (startup.backend().raft && startup.restored) state_->set_chosen_by_operator();
   options.origin = [this] { return origin(); };
   options.restore_command = [this](const std::string& timeline) {
     model::Cluster& cluster = components_.store.cluster();
@@ -80,15 +93,29 @@ void Backups::on_recovered() {
   started_empty_ = !has_writes && !components_.startup.joins;
 }
 
+void Backups::set_chosen_by_operator() {
+  if (state_) state_->set_chosen_by_operator();
+}
+
+std::optional<model::MissingWrites> Backups::find_missing_writes(
+    absl::FunctionRef<bool(const model::MissingWrites&)> must_confirm) {
+  if (!service_ || !components_.startup.backend().durable) return std::nullopt;
+  backup::StartReview review = service_->start_review();
+  std::vector<backup::MissingWrites> missing = review.find_missing();
+  if (!missing.empty() && must_confirm(service_->describe(missing.back())))
+    missing = review.await_silence(std::move(missing));
+  if (missing.empty()) return std::nullopt;
+  return service_->describe(missing.back());
+}
+
 void Backups::start() {
   if (service_) service_->start();
 }
 
 backup::StoreOrigin Backups::origin() const {
   const diagnostics::MetricsPage metrics(components_.runtime.metrics.text());
-  const Startup& startup = components_.startup;
   return {.empty = started_empty_,
-          .restored = startup.backend().raft && startup.restored,
+          .chosen = state_->chosen_by_operator(),
           .noticed_loss = metrics.sum("keelson_sql_revision_bumps_total") > 0};
 }
 

@@ -3,12 +3,15 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "api/model/backup.h"
 #include "shim/main/components.h"
 
 namespace keelson::backup {
+class MemberState;
 class Service;
 struct StoreOrigin;
 }  // namespace keelson::backup
@@ -26,8 +29,14 @@ class Backups final : public model::Backups {
 
   absl::Status open();  // before the store starts
   void on_recovered();  // the store has recovered, and has served nobody
-  void start();         // the store may serve: a restored one may have wrong data until then
-  void stop();          // the store is about to stop; idempotent
+  // An operator has restored or accepted the store, so it may lack writes of its backups.
+  void set_chosen_by_operator();
+  // The newest timeline whose last writes the store lacks; see backup::StartReview. If there is
+  // one, `must_confirm` says whether to wait until no other store can be writing it. Blocks.
+  std::optional<model::MissingWrites> find_missing_writes(
+      absl::FunctionRef<bool(const model::MissingWrites&)> must_confirm);
+  void start();  // the store may serve: a restored one may have wrong data until then
+  void stop();   // the store is about to stop; idempotent
 
   model::BackupStatus status() const override;
   void back_up_now(base::Done<absl::StatusOr<model::FullBackup>> done) override;
@@ -37,6 +46,7 @@ class Backups final : public model::Backups {
 
   const Components components_;
   bool started_empty_ = false;  // set before the service's threads start
+  std::unique_ptr<backup::MemberState> state_;
   std::unique_ptr<objects::ObjectStore> objects_;
   std::unique_ptr<backup::Service> service_;
 };

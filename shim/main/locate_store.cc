@@ -12,14 +12,6 @@ namespace keelson::main {
 
 namespace {
 
-absl::Status other_backend_error(const Startup& startup, const std::string& found) {
-  return absl::FailedPreconditionError(
-      "the server would start empty with --backend=" + std::string(startup.backend().name) +
-      ", but data directory " + startup.config.data_dir + " has a " + found +
-      " store: pass --backend=" + found +
-      ", copy the store with `keelson migrate`, or use another --data-dir");
-}
-
 void report_problem(const config::Note& note, Startup& startup, const Runtime& runtime) {
   const auto& [name, value] = note.fields.front();
   KEELSON_LOG(runtime.logger, kWarn, note.message, {name, value}, {"advice", note.advice});
@@ -62,12 +54,6 @@ void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
   }
 }
 
-bool has_restored_directory(const Startup& startup, const Runtime& runtime) {
-  std::string wal_dir = startup.flags().text("wal-dir");
-  if (wal_dir.empty()) wal_dir = startup.config.data_dir + "/member/wal";
-  return native::is_unserved_seed(runtime.files, startup.native_database(), wal_dir);
-}
-
 void report_ignored_store(const std::string& found, Startup& startup, const Runtime& runtime) {
   report_problem(config::problem("ignoring the " + found + " store in the data directory",
                                  {"data-dir", startup.config.data_dir},
@@ -103,29 +89,18 @@ absl::Status locate_sqlite(Startup& startup, const Runtime& runtime) {
                 {"path", found[0]}, {"instead-of", path});
     path = found[0];
   }
-  const bool default_file = path == startup.config.data_dir + "/keelson.sqlite";
+  const bool default_file = path == startup.default_sqlite_file();
   for (size_t i = 1; i < found.size(); ++i) {
-    // A subcommand cannot know --data-dir, so it writes sqlite:// to kine's default file.
     if (default_file && found[i] == config::kKineDefaultFile &&
-        migrate::has_unserved_copy(found[i], runtime.files, runtime.digests)) {
-      return absl::FailedPreconditionError(
-          "the URL can mean " + path + " or " + found[i] +
-          ", and a restore or migration wrote to the second, which no server has used: name the "
-          "file to serve, as in sqlite://" +
-          found[i]);
-    }
-    // Earlier releases served the first, so nothing else may prevent a start.
+        migrate::has_unserved_copy(found[i], runtime.files, runtime.digests))
+      startup.elsewhere.unserved_file = found[i];
     report_problem(
         config::problem("ignoring another SQLite file that the URL can mean", {"ignored", found[i]},
                         "If it has the data, move it and its -wal file to " + path +
                             " while the server is stopped. Otherwise rename it."),
         startup, runtime);
   }
-  KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(path, runtime.files));
-  const bool beside_native =
-      default_file && runtime.files.exists(startup.config.data_dir + "/member");
-  if (beside_native && !runtime.files.exists(path)) return other_backend_error(startup, "native");
-  return absl::OkStatus();
+  return sqlite::refuse_unfinished(path, runtime.files);
 }
 
 }  // namespace
@@ -134,14 +109,13 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
   if (startup.config.backend == base::Backend::kSqlite)
     KEELSON_RETURN_IF_ERROR(locate_sqlite(startup, runtime));
   if (!startup.config.data_dir.empty()) {
-    const std::string file = startup.config.data_dir + "/keelson.sqlite";
     KEELSON_RETURN_IF_ERROR(native::refuse_unfinished(startup.config.data_dir, runtime.files));
     if (!startup.initialized) {
-      KEELSON_RETURN_IF_ERROR(sqlite::refuse_unfinished(file, runtime.files));
+      KEELSON_RETURN_IF_ERROR(
+          sqlite::refuse_unfinished(startup.default_sqlite_file(), runtime.files));
     }
-    const bool bootstraps = startup.backend().raft && !startup.initialized;
-    if (bootstraps && runtime.files.exists(file)) return other_backend_error(startup, "sqlite");
-    startup.restored = has_restored_directory(startup, runtime);
+    startup.restored =
+        native::is_unserved_seed(runtime.files, startup.native_database(), startup.wal_dir());
     if (startup.config.backend == base::Backend::kMemory) locate_memory(startup, runtime);
     // A native store that was in use is normal here: a migration to SQL leaves its source behind.
     if (startup.backend().sql && startup.restored) report_ignored_store("native", startup, runtime);
@@ -151,7 +125,8 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
     case base::Backend::kPostgres: {
       const bool must_exist = database.schema.empty();
       if (must_exist) database.schema = config::kDefaultSchema;
-      KEELSON_RETURN_IF_ERROR(
+      KEELSON_ASSIGN_OR_RETURN(
+          startup.elsewhere,
           migrate::locate_database(database.url, database.places, database.schema, must_exist));
       break;
     }

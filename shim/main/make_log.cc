@@ -70,18 +70,13 @@ absl::StatusOr<LogPtr> make_native(const Startup& startup, const Runtime& runtim
                           /*pass_time=*/nullptr, std::move(peers.check_force)});
 }
 
-// With a database server, it may not be set or exist yet.
-std::string sql_data_dir(const Startup& startup) {
-  return startup.config.data_dir.empty() ? startup.config.name + ".etcd" : startup.config.data_dir;
-}
-
 values::SpillOptions spill_options(const Startup& startup) {
   values::SpillOptions out;
   out.directory = startup.flags().text("value-cache-dir");
   if (out.directory.empty() && startup.backend().has_files()) {
     out.directory = base::folder_of(startup.config.sql.url);
   } else if (out.directory.empty()) {
-    out.directory = sql_data_dir(startup);
+    out.directory = startup.data_dir();
     out.create_directory = true;
   }
   out.directory_in_memory = os::on_tmpfs(out.directory);
@@ -96,7 +91,9 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
   log_options.name = startup.config.name;
   log_options.peer_urls = startup.peer_urls;
   log_options.client_urls = startup.client_urls();
-  log_options.data_dir = sql_data_dir(startup);
+  log_options.data_dir = startup.data_dir();
+  log_options.backend = startup.backend().name;
+  log_options.admit = startup.admit_database;
   // What the log holds cannot be followed any further, and nothing may be acknowledged any more.
   log_options.fatal = [](const std::string&) { _exit(1); };
   // Checkpoints of SQLite hold up its one writer, so they are small.

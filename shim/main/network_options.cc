@@ -201,6 +201,7 @@ cluster::Options cluster_options(const Startup& startup) {
   out.data_dir = config.data_dir;
   out.initialized = startup.initialized;
   out.force_ignores_peers = flags.boolean("force-new-cluster-ignore-peers");
+  out.has_encryption_config = !flags.text("encryption-config").empty();
   out.max_learners = flags.number("max-learners");
   out.election_timeout = config.election_timeout;
   out.checks = check_options(startup);

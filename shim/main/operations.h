@@ -40,8 +40,8 @@ class Operations {
     diagnostics_.start();
     console_.start();
   }
-  // Just before the first client is served.
-  void start_backups() { backups_.start(); }
+  // Start them just before the first client is served.
+  Backups& backups() { return backups_; }
   // Before the store stops. Idempotent.
   void stop() {
     if (extension_.ok()) (*extension_)->stop();

@@ -29,6 +29,8 @@
 #include "shim/main/operations.h"
 #include "shim/main/options.h"
 #include "shim/main/process_metrics.h"
+#include "shim/main/start_check.h"
+#include "shim/main/start_warnings.h"
 #include "shim/os/allocator.h"
 #include "shim/os/memory_lock.h"
 #include "shim/rpc/auth_service.h"
@@ -82,7 +84,7 @@ store::StoreOptions wired_store_options(const Startup& startup, const Runtime& r
   if (key_manager.configured()) {
     out.gate = [&key_manager](std::string_view key) { return key_manager.check_writable(key); };
   }
-  if (startup.flags().boolean("encryption-seal-snapshots")) {
+  if (key_manager.configured() && startup.flags().boolean("encryption-seal-snapshots")) {
     out.write_snapshot = [&key_manager](const auto& source, auto& taker) {
       return write_encrypted_snapshot(key_manager, source, taker);
     };
@@ -222,6 +224,7 @@ struct Backend {
   const auth::Authenticator& authenticator;
   cluster::Monitor& monitor;
   Operations& operations;
+  StartCheck& check;
 };
 
 // Passes the end of an outage on to the authenticator.
@@ -282,8 +285,12 @@ absl::Status run_front_end(const Startup& startup, const Runtime& runtime,
     KEELSON_LOG(runtime.logger, kWarn,
                 "waiting for a leader; check that a quorum of members is running and reachable");
   }
-  KEELSON_RETURN_IF_ERROR(backend.monitor.confirm_restore());
-  backend.operations.start_backups();
+  KEELSON_RETURN_IF_ERROR(backend.monitor.compare_at_start());
+  // The backups are of the quorum's data, and a restore is not the remedy for one odd member.
+  if (!store.store().differs_from_quorum())
+    KEELSON_RETURN_IF_ERROR(
+        backend.check.check_backups(backend.operations.backups(), store.store()));
+  backend.operations.backups().start();
   log_member(startup, store, runtime.logger);
   add_member_metrics(store.cluster(), runtime.metrics);
   lifecycle.before_ready();
@@ -325,9 +332,13 @@ PeerHooks peer_hooks(cluster::PeerServer* peers) {
 }
 
 // Starts the store behind a front end that serves probes already, and stops both.
-absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lifecycle& lifecycle,
+absl::Status run_store(Startup& startup, const Runtime& runtime, const Lifecycle& lifecycle,
                        crypt::KeyManager& key_manager, FrontEnd& front_end) {
-  const cluster::Options member = cluster_options(startup);
+  StartCheck check(startup, runtime);
+  KEELSON_RETURN_IF_ERROR(check.check_directory());
+  startup.admit_database = std::bind_front(&StartCheck::check_database, &check);
+  cluster::Options member = cluster_options(startup);
+  member.encrypts = [&key_manager] { return key_manager.keys()->encrypts(); };
   auth::Authenticator authenticator(auth_options(startup.flags()), runtime);
   std::unique_ptr<cluster::PeerServer> peers;
   if (startup.backend().raft) peers = std::make_unique<cluster::PeerServer>(member, runtime);
@@ -376,8 +387,8 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   hub.start(runtime.threads);
   key_manager.start(runtime.threads);
   operations.start();
-  auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get());
-  const Backend backend{*log, *store, locks, authenticator, *monitor, operations};
+  auto monitor = std::make_unique<cluster::Monitor>(member, runtime, *store, peers.get(), hub);
+  const Backend backend{*log, *store, locks, authenticator, *monitor, operations, check};
   absl::Status status = run_front_end(startup, runtime, lifecycle, backend, front_end);
   monitor.reset();
   operations.stop();
@@ -391,15 +402,6 @@ absl::Status run_store(const Startup& startup, const Runtime& runtime, const Lif
   return status;
 }
 
-void check_directory_permissions(const std::string& directory, const Runtime& runtime) {
-  if (directory.empty()) return;
-  const absl::StatusOr<uint32_t> mode = runtime.files.permissions(directory);
-  if (!mode.ok() || (*mode & 0077) == 0) return;
-  KEELSON_LOG(runtime.logger, kWarn, "check file permission",
-              {"error", "other users have access to the directory \"" + directory +
-                            "\"; run chmod 700 on it"});
-}
-
 // A failure is not fatal, because earlier releases started with the flag whatever the limit.
 void lock_memory(base::Logger& logger) {
   const absl::Status status = os::lock_all_memory();
@@ -408,53 +410,12 @@ void lock_memory(base::Logger& logger) {
               {"error", base::error_text(status)});
 }
 
-// Otherwise a mistake would show only once the store outgrows its memory.
-void check_value_cache_dir(const Startup& startup, const Runtime& runtime) {
-  const std::string& directory = startup.flags().text("value-cache-dir");
-  if (directory.empty()) return;
-  if (!startup.backend().sql) {
-    KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir has no effect on this backend",
-                {"backend", startup.backend().name});
-  } else if (!runtime.files.exists(directory)) {
-    KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir does not exist, so values stay in memory",
-                {"directory", directory});
-  }
-}
-
-// kube-apiserver opens a connection for each kind of resource.
-void warn_about_few_descriptors(const Startup& startup, base::Logger& logger) {
-  constexpr size_t kAmpleConnections = 2048;
-  const size_t connections = server_options(startup).max_connections;
-  if (connections >= kAmpleConnections) return;
-  KEELSON_LOG(logger, kWarn, "the limit on open files leaves few client connections; raise it",
-              {"open-files", startup.descriptor_limit}, {"connections", connections});
-}
-
-void warn_about_unused_flags(const Startup& startup, base::Logger& logger) {
-  if (!startup.backend().durable && startup.memory.data != 0 &&
-      startup.quota_bytes() > startup.memory.data) {
-    KEELSON_LOG(logger, kWarn, "the backend quota exceeds the memory limit, which applies first",
-                {"quota-size-bytes", startup.quota_bytes()},
-                {"memory-limit-bytes", startup.memory.data});
-  }
-  const bool checks = startup.flags().duration("corrupt-check-time").count() > 0 ||
-                      startup.config.gate("CompactHashCheck");
-  if (checks && !startup.backend().raft) {
-    KEELSON_LOG(logger, kWarn, "periodic corruption checks are disabled: this backend has no peers",
-                {"backend", startup.backend().name});
-  }
-}
-
 }  // namespace
 
 absl::Status serve(Startup startup, const Runtime& runtime, const Lifecycle& lifecycle) {
   KEELSON_RETURN_IF_ERROR(locate_store(startup, runtime));
-  warn_about_unused_flags(startup, runtime.logger);
-  warn_about_few_descriptors(startup, runtime.logger);
+  warn_about_settings(startup, runtime);
   if (startup.flags().boolean("memory-mlock")) lock_memory(runtime.logger);
-  check_directory_permissions(startup.config.data_dir, runtime);
-  check_directory_permissions(startup.flags().text("wal-dir"), runtime);
-  check_value_cache_dir(startup, runtime);
   client::KmsConnector kms;
   crypt::KeyManager key_manager(
       {.file = startup.flags().text("encryption-config"),

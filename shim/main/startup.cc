@@ -50,6 +50,11 @@ absl::StatusOr<MemoryLimits> memory_limits(const config::Values& flags,
 
 }  // namespace
 
+std::string Startup::wal_dir() const {
+  const std::string& given = flags().text("wal-dir");
+  return given.empty() ? data_dir() + "/member/wal" : given;
+}
+
 int64_t Startup::quota_bytes() const {
   return std::max<int64_t>(flags().integer("quota-backend-bytes"), 0);
 }

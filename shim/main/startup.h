@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "api/base/memory_budget.h"
 #include "api/base/runtime.h"
 #include "api/model/cluster.h"
+#include "backends/sql/tables/found_store.h"
+#include "backends/transfer/migrate/locate.h"
 #include "shim/config/config.h"
 #include "shim/diagnostics/doctor_report.h"
 #include "shim/os/process.h"
@@ -33,6 +36,7 @@ struct Startup {
   config::Config config;     // locate_store() may change `sql`
   bool initialized = false;  // the data directory has a write-ahead log
   bool restored = false;     // a restore or a migration made it, and no server has run on it
+  migrate::StoresElsewhere elsewhere;  // what locate_store() has found besides
   MemoryLimits memory;
   std::shared_ptr<base::MemoryBudget> budget;  // for responses
   uint64_t descriptor_limit = 0;
@@ -46,10 +50,19 @@ struct Startup {
   std::vector<diagnostics::Finding> findings;  // about the configuration, for the doctor
   std::string encryption_warning;              // for `keelson encryption status`
 
+  // For sql::SqlOptions::admit.
+  std::function<absl::Status(const sql::FoundStore&)> admit_database;
+
   const config::Values& flags() const { return config.values; }
   base::BackendTraits backend() const { return base::traits(config.backend); }
   std::vector<std::string> client_urls() const { return config::texts_of(config.advertise_client); }
-  std::string native_database() const { return config.data_dir + "/member/snap/db"; }
+  // With a database server, it need not be set or exist.
+  std::string data_dir() const {
+    return config.data_dir.empty() ? config.name + ".etcd" : config.data_dir;
+  }
+  std::string native_database() const { return data_dir() + "/member/snap/db"; }
+  std::string default_sqlite_file() const { return data_dir() + "/keelson.sqlite"; }
+  std::string wal_dir() const;
   int64_t quota_bytes() const;  // 0: none
   size_t min_evicted_value_bytes() const;
 };

@@ -29,7 +29,9 @@ healthpb::HealthCheckResponse health_of(const std::string& service) {
 // Not for Watch: its clients would drop the connection over which a certificate can disable auth.
 healthpb::HealthCheckResponse current_health(const ServiceContext& context) {
   healthpb::HealthCheckResponse response = health_of("");
-  if (context.authenticator != nullptr && context.authenticator->rejects_all_logins())
+  const bool rejects_logins =
+      context.authenticator != nullptr && context.authenticator->rejects_all_logins();
+  if (rejects_logins || context.store.differs_from_quorum())
     response.set_status(healthpb::HealthCheckResponse::NOT_SERVING);
   return response;
 }

@@ -48,8 +48,8 @@ bool is_serializable(std::string_view message) {
   return model::decode(message, range) && range.serializable;
 }
 
-}  // namespace
-
+// What a member without a vote answers by itself, of etcd's methods: Status, serializable ranges,
+// snapshots and Defragment, and the logins that those need.
 bool answered_by_learners(std::string_view path, std::string_view message) {
   if (path == "/etcdserverpb.Maintenance/Status") return true;
   if (path == "/etcdserverpb.Maintenance/Snapshot") return true;
@@ -59,6 +59,8 @@ bool answered_by_learners(std::string_view path, std::string_view message) {
   return path == "/etcdserverpb.Auth/Authenticate" ||
          (path == "/etcdserverpb.KV/Range" && is_serializable(message));
 }
+
+}  // namespace
 
 RequestGate::RequestGate(ServiceContext& context, Kind kind, MethodPath path)
     : context_(context),
@@ -74,15 +76,24 @@ RequestGate::RequestGate(ServiceContext& context, Kind kind, MethodPath path)
   }
 }
 
-model::Error RequestGate::admit(const transport::Call& call) const {
+model::Error RequestGate::admit(const transport::Call& call, std::string_view message) const {
   std::string_view version = call.header("client-api-version");
   if (!base::is_utf8(version)) return model::Error::kInvalidClientAPIVersion;
   auto known = std::find(kVersions.begin(), kVersions.end(), version);
   size_t index = known == kVersions.end() ? 0 : static_cast<size_t>(known - kVersions.begin());
   counters_[index]->add();
+  if (context_.cluster.is_learner() && !answered_by_learners(path_, message)) [[unlikely]]
+    return model::Error::kNotSupportedForLearner;
+  if (context_.store.differs_from_quorum() && !serves_inspection(message)) [[unlikely]]
+    return model::Error::kDiffersFromQuorum;
   const bool needs_leader = !waits_for_leader_ && call.header("hasleader") == "true";
   if (needs_leader && context_.store.status().leader == MemberId()) return model::Error::kNoLeader;
   return model::Error::kNone;
+}
+
+bool RequestGate::serves_inspection(std::string_view message) const {
+  return is_local_read(message) || path_ == "/etcdserverpb.Auth/Authenticate" ||
+         path_.starts_with("/grpc.health.v1.Health/");
 }
 
 auth::Identity RequestGate::identify(const transport::Call& call) const {
@@ -140,13 +151,10 @@ void add_stream(transport::MethodTable& table, ServiceContext& context, const St
   method.client_streaming = stream.client_streaming;
   method.server_streaming = stream.server_streaming;
   method.endless = stream.endless;
-  method.open = [&context, gate = RequestGate(context, stream.kind, stream.path),
-                 path = stream.path, open = std::move(open)](
+  method.open = [gate = RequestGate(context, stream.kind, stream.path), path = stream.path,
+                 open = std::move(open)](
                     const transport::CallPtr& call) -> std::unique_ptr<transport::StreamHandler> {
-    model::Error error = gate.admit(*call);
-    if (context.cluster.is_learner() && !answered_by_learners(path.text(), "")) {
-      error = model::Error::kNotSupportedForLearner;
-    }
+    const model::Error error = gate.admit(*call, "");
     if (error != model::Error::kNone) {
       fail(*call, error);
       return std::make_unique<Refused>();

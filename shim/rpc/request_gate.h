@@ -17,13 +17,10 @@
 
 namespace keelson::rpc {
 
-// What a member without a vote answers by itself, of etcd's methods: Status, serializable ranges,
-// snapshots and Defragment, and the logins that those need. `message` is that of a unary method.
-bool answered_by_learners(std::string_view path, std::string_view message);
-
 // Counts the request by its client's version (metadata client-api-version), refuses a version that
 // is no text, and, when metadata says hasleader=true, refuses while no leader is known, unless the
-// method waits for one. It also applies the method's row of the permission table.
+// method waits for one. On a learner, and on a member that differs from its quorum, it admits only
+// what shows that member's own data. It also applies the method's row of the permission table.
 // Thread-safe.
 class RequestGate {
  public:
@@ -32,8 +29,8 @@ class RequestGate {
   // REQUIRES: start-up, as the counters are registered here.
   RequestGate(ServiceContext& context, Kind kind, MethodPath path);
 
-  // kNone: the call may go on.
-  model::Error admit(const transport::Call& call) const;
+  // kNone: the call may go on. `message` is that of a unary method, and "" for a stream.
+  model::Error admit(const transport::Call& call, std::string_view message) const;
 
   // The caller as far as it is known without waiting. Unless it is accepted(), call resolve().
   auth::Identity identify(const transport::Call& call) const;
@@ -47,6 +44,7 @@ class RequestGate {
                absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const;
 
  private:
+  bool serves_inspection(std::string_view message) const;
   bool must_confirm(const transport::Call& call) const;
 
   // The versions that clients of etcd 3 send. Any other counts as unknown: a client must not be

@@ -37,12 +37,10 @@ void add_unary(transport::MethodTable& table, ServiceContext& context, MethodPat
   transport::Method method;
   method.may_list = lists;
   method.path = path.text();
-  method.unary = [&context, run = std::move(run), path,
+  method.unary = [&context, run = std::move(run),
                   gate = RequestGate(context, RequestGate::Kind::kUnary, path)](
                      transport::CallPtr call, std::string message) {
-    model::Error error = gate.admit(*call);
-    if (context.cluster.is_learner() && !answered_by_learners(path.text(), message)) [[unlikely]]
-      error = model::Error::kNotSupportedForLearner;
+    const model::Error error = gate.admit(*call, message);
     if (error != model::Error::kNone) [[unlikely]]
       return fail(*call, error);
     if (const auth::Identity known = gate.identify(*call); known.accepted()) [[likely]]

@@ -15,6 +15,10 @@ namespace keelson::native {
 // (shim/cluster/data_check.h). A member that fails it must not escape it by a restart.
 inline constexpr std::string_view kRestoreMark = "unconfirmed-restore";
 
+// A quorum agreed on other data than this member's (shim/cluster/data_check.h). To compare a large
+// store again takes long, and the member must not serve meanwhile.
+inline constexpr std::string_view kDiffersMark = "differs-from-quorum";
+
 // The last start had --force-new-cluster. If the next one has it too, the flag was probably left in
 // a unit (shim/cluster/force_check.h).
 inline constexpr std::string_view kForceMark = "forced";

@@ -68,4 +68,20 @@ bool is_unserved_seed(base::FileSystem& files, const std::string& database,
   return log.restored_at != Index() && log.state.term == Term(1) && log.last == (*rows)->index();
 }
 
+bool may_have_writes(base::FileSystem& files, const std::string& database,
+                     const std::string& wal_dir) {
+  absl::StatusOr<std::unique_ptr<base::File>> file = files.open(database, base::OpenMode::kRead, 0);
+  if (!file.ok()) return files.exists(wal_dir);
+  const auto rows = CheckpointFile::open(*std::move(file));
+  if (!rows.ok()) return true;
+  bool has_keys = false;
+  (*rows)->rows(backends::Bucket::kKey, [&](std::string_view, std::string_view) {
+    has_keys = true;
+    return false;
+  });
+  if (has_keys) return true;
+  wal::Recovered log;
+  return !wal::recover(files, wal_dir, Index(), log).ok() || log.last > (*rows)->index();
+}
+
 }  // namespace keelson::native

@@ -50,4 +50,9 @@ absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
 bool is_unserved_seed(base::FileSystem& files, const std::string& database,
                       const std::string& wal_dir);
 
+// False if there is no member, or if it has never had a key, as after the first start of a package.
+// Changes nothing.
+bool may_have_writes(base::FileSystem& files, const std::string& database,
+                     const std::string& wal_dir);
+
 }  // namespace keelson::native

@@ -70,12 +70,6 @@ absl::StatusOr<Choice> ServerChooser::choose_at_start(Memory& memory, const Posi
         situation_.servers, [](const Observation& each) { return each.error.empty(); });
     return error(answered ? kRejected : kConnectionLost, choice.reason);
   }
-  for (const Observation& each : situation_.servers) {
-    if (each.error.empty() || memory.cluster != ClusterId()) continue;
-    KEELSON_LOG(logger, kWarn,
-                "a database server is unreachable, and may have newer data than the chosen one",
-                {"chosen", choice.server.address}, {"error", each.error});
-  }
   database_.use_server(choice.server.address);
   return choice;
 }

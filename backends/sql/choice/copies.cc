@@ -45,9 +45,7 @@ std::string describe_server(const Situation& situation, ClusterId cluster,
   }
   const std::string no_store = name + " has no store, or a dump is being restored";
   if (situation.starting) return no_store;
-  return no_store +
-         "; if the database was recreated on purpose, restart this instance, which then creates an "
-         "empty store";
+  return no_store + "; if the database was recreated on purpose, restart this instance";
 }
 
 struct Claimant {

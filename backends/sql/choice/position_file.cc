@@ -4,6 +4,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/hex.h"
+#include "api/base/read_small_file.h"
 
 namespace keelson::sql {
 
@@ -16,7 +17,8 @@ std::string encode_position(const SavedPosition& saved) {
                                {"seq", saved.position.seq},
                                {"next_index", saved.position.next_index},
                                {"hash", base::hex_bytes(saved.position.hash)},
-                               {"bumped", saved.bumped}};
+                               {"bumped", saved.bumped},
+                               {"backend", saved.backend}};
   return json.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
@@ -35,6 +37,7 @@ absl::StatusOr<SavedPosition> decode_position(std::string_view text) {
     json.at("next_index").get_to(saved.position.next_index);
     json.at("hash").get_to(hash);
     json.at("bumped").get_to(saved.bumped);
+    saved.backend = json.value("backend", "");
   } catch (const nlohmann::json::exception&) {
     return malformed;
   }
@@ -43,6 +46,17 @@ absl::StatusOr<SavedPosition> decode_position(std::string_view text) {
     return malformed;
   saved.position.hash = base::bytes_from_hex(hash);
   return saved;
+}
+
+std::string position_path(const std::string& data_dir) {
+  return data_dir + "/" + std::string(kPositionFile);
+}
+
+absl::StatusOr<SavedPosition> read_position(base::FileSystem& files, const std::string& data_dir) {
+  const std::string path = position_path(data_dir);
+  if (!files.exists(path)) return SavedPosition();
+  KEELSON_ASSIGN_OR_RETURN(const std::string text, base::read_small_file(files, path));
+  return decode_position(text);
 }
 
 }  // namespace keelson::sql

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "api/base/file.h"
 #include "backends/sql/choice/rule.h"
 
 namespace keelson::sql {
@@ -17,11 +18,16 @@ inline constexpr std::string_view kPositionFile = "sql_position.json";  // in th
 struct SavedPosition {
   Memory memory;
   Position position;
-  int64_t bumped = 0;  // ServerRecord::bumped, as of `position`
+  int64_t bumped = 0;        // ServerRecord::bumped, as of `position`
+  std::string backend = "";  // SqlOptions::backend; "" if a release before 0.7.0 wrote the file
 };
 
 std::string encode_position(const SavedPosition& saved);
 // DataLoss if `text` is malformed.
 absl::StatusOr<SavedPosition> decode_position(std::string_view text);
+
+std::string position_path(const std::string& data_dir);
+// An empty position if the directory has no such file. Blocks.
+absl::StatusOr<SavedPosition> read_position(base::FileSystem& files, const std::string& data_dir);
 
 }  // namespace keelson::sql

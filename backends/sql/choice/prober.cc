@@ -16,6 +16,14 @@ constexpr base::Duration kPatienceAtStart = std::chrono::seconds(10);
 // A new connection may succeed where an earlier one hangs, but an overloaded server needs no more.
 constexpr int kMaxProbesPerAddress = 3;
 
+absl::StatusOr<int64_t> read_last_heartbeat(Session& session) {
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> live,
+                           read_instances(session, kLiveMilliseconds));
+  int64_t last = 0;
+  for (const InstanceRow& each : live) last = std::max(last, each.read_at - each.heartbeat_age);
+  return last;
+}
+
 absl::Status read_copy(Session& session, base::Digests& digests, const Position& position,
                        Observation& out) {
   KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_schema_version(session));
@@ -34,6 +42,10 @@ absl::Status read_copy(Session& session, base::Digests& digests, const Position&
   if (head.process != out.identity.process) return other_server_error();
   out.head = head.at;
   KEELSON_ASSIGN_OR_RETURN(out.history, compare_history(session, digests, position, head));
+  // A failover waits for each round trip, so only an instance without a position makes this one.
+  if (position.seq == 0 && version != 1) {
+    KEELSON_ASSIGN_OR_RETURN(out.heartbeat, read_last_heartbeat(session));
+  }
   return absl::OkStatus();
 }
 

@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "backends/sql/choice/copies.h"
+#include "backends/sql/choice/new_instance_cases.h"
 #include "backends/sql/choice/rivals.h"
 #include "backends/sql/choice/start_cases.h"
 #include "backends/sql/choice/successor_cases.h"
@@ -66,7 +67,9 @@ Choice choose_server(Memory& memory, const Situation& situation) {
   rule::StartDecision start = rule::decide_start(memory, situation);
   if (start.forget) memory = {};
   if (start.instead) return *std::move(start.instead);
-  return choose_for_store(memory, situation, start.store);
+  Choice choice = choose_for_store(memory, situation, start.store);
+  if (choice.action != Choice::Action::kUse || memory.cluster != ClusterId()) return choice;
+  return rule::confirm_for_new_instance(memory, situation, choice);
 }
 
 std::optional<Position> later_position_at_home(const Memory& memory, const Situation& situation,

@@ -7,11 +7,12 @@
 //
 // choose_server() goes through these tables, in which each case has one row:
 //
-//   start_cases.cc      At a start: which store is meant, or where a new one is created.
-//   copies.cc           What claim each copy of that store has to be used.
-//   successor_cases.cc  Whether the copy with the best claim is used now, later or not at all.
-//   read_only_cases.cc  If no copy accepts writes: whether one may serve reads.
-//   rivals.cc           Afterwards: which copies become rivals, and so lose their claim.
+//   start_cases.cc         At a start: which store is meant, or where a new one is created.
+//   copies.cc              What claim each copy of that store has to be used.
+//   successor_cases.cc     Whether the copy with the best claim is used now, later or never.
+//   read_only_cases.cc     If no copy accepts writes: whether one may serve reads.
+//   new_instance_cases.cc  Whether an instance that remembers nothing may start on that copy.
+//   rivals.cc              Afterwards: which copies become rivals, and so lose their claim.
 //
 // Its guarantees:
 //
@@ -21,7 +22,9 @@
 // 3. A store is created only if all servers answer, and only one accepts writes.
 // 4. A read-only server is used only if the last takeover names it, it has all known writes, and
 //    all other servers answer that they accept none.
-// 5. Neither the order of the servers nor a wall clock has any influence.
+// 5. While a server is silent, an instance that remembers nothing starts on a server that others
+//    have used only if they still do.
+// 6. Neither the order of the servers nor a wall clock has any influence.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +45,7 @@ namespace keelson::sql {
 // Longer than a restart of a database server usually takes.
 inline constexpr base::Duration kGracePeriod = std::chrono::seconds(15);
 
-// What an instance knows from earlier. All but the two times survive a restart.
+// What an instance knows from earlier. All but the last three fields survive a restart.
 struct Memory {
   ClusterId cluster;  // zero if it remembers nothing
   std::string home;   // the address that it last used; a URL's only address is always home
@@ -52,6 +55,8 @@ struct Memory {
   std::set<std::string> rivals;
   std::map<std::string, base::MonotonicTime> writable_since;  // those that may become rivals
   std::optional<base::MonotonicTime> home_away_since;
+  std::map<std::string, int64_t>
+      first_heartbeats;  // Observation::heartbeat at a start's first look
 
   // For the instance that has begun to use the server at `address`.
   void settle(const std::string& address, const Takeover& recorded);
@@ -68,6 +73,9 @@ struct Observation {
   bool self_named = false;              // its own ServerRecord names it, so instances have used it
   bool restarted = false;               // see ServerRecord::is_restarted()
   History history = History::kUnknown;  // compared with the instance's position
+  // When a live instance last wrote its heartbeat, on the database's clock; 0 if none is live. Read
+  // only for an instance that remembers nothing.
+  int64_t heartbeat = 0;
   // Made over the connection in use, since new ones to its address fail or lead elsewhere.
   bool old_connection = false;
   // For the caller.
@@ -101,7 +109,8 @@ struct Choice {
   bool may_be_outdated = false;
 };
 
-// Updates the rivals and the times in `memory`. A start empties one that is of another store.
+// Updates the rivals, the times and the heartbeats in `memory`. A start empties one that is of
+// another store.
 Choice choose_server(Memory& memory, const Situation& situation);
 
 // If `choice` leaves a home whose log reaches beyond the instance's `position`, the head of that

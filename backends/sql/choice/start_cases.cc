@@ -133,7 +133,7 @@ constexpr base::Case<Start, StartDecision (*)(const Start&)> kStartCases[] = {
     {"no answer", {all_silent}, refuse_all_silent},
     // The silent server may have the store that is meant (guarantee 3).
     {"store may be elsewhere", {some_silent}, refuse_some_silent},
-    // No server has the remembered store, so it was replaced on purpose.
+    // No server has the remembered store. SqlOptions::admit decides whether the other is served.
     {"store replaced", {store_found}, change_store},
     // No server has a store, and none can be created on a replica.
     {"only empty replicas", {no_candidate}, refuse_no_candidate},

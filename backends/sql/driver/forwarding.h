@@ -35,6 +35,9 @@ class ForwardingSession : public Session {
   absl::StatusOr<bool> has_foreign_table(std::string_view table) override {
     return inner_->has_foreign_table(table);
   }
+  absl::StatusOr<std::vector<std::string>> readable_tables(std::string_view table) override {
+    return inner_->readable_tables(table);
+  }
   absl::StatusOr<DatabaseSize> size() override { return inner_->size(); }
   absl::StatusOr<ServerIdentity> identify() override { return inner_->identify(); }
   bool renew_if_expired() override { return inner_->renew_if_expired(); }

@@ -55,4 +55,10 @@ absl::Status Session::transaction(absl::FunctionRef<absl::Status()> body) {
   return status;
 }
 
+absl::StatusOr<std::vector<std::string>> Session::readable_tables(std::string_view table) {
+  KEELSON_ASSIGN_OR_RETURN(const bool exists, has_foreign_table(table));
+  if (!exists) return std::vector<std::string>();
+  return std::vector{std::string(table)};
+}
+
 }  // namespace keelson::sql

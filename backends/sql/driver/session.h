@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -154,6 +155,8 @@ class Session {
   virtual absl::StatusOr<bool> has_foreign_table(std::string_view table) {
     return has_table(table);
   }
+  // Those of them that this user can read, as a statement names them.
+  virtual absl::StatusOr<std::vector<std::string>> readable_tables(std::string_view table);
   virtual absl::StatusOr<DatabaseSize> size() = 0;
   // REQUIRES: the tables exist, and no transaction is open.
   virtual absl::StatusOr<ServerIdentity> identify() = 0;

@@ -1,6 +1,5 @@
 #include "backends/sql/log/position_saver.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "api/base/replace_file.h"
@@ -10,22 +9,14 @@ namespace keelson::sql {
 
 namespace {
 constexpr base::Duration kSaveInterval = std::chrono::seconds(1);
-constexpr uint64_t kMaxPositionFileBytes = uint64_t{1} << 20;
 }  // namespace
 
 PositionSaver::PositionSaver(const Environment& env, const Progress& progress)
-    : env_(env),
-      progress_(progress),
-      path_(env.options.data_dir + "/" + std::string(kPositionFile)) {}
+    : env_(env), progress_(progress), path_(position_path(env.options.data_dir)) {}
 
 SavedPosition PositionSaver::read() {
-  if (env_.options.data_dir.empty() || !env_.files.exists(path_)) return {};
-  const absl::StatusOr<std::unique_ptr<base::File>> file =
-      env_.files.open(path_, base::OpenMode::kRead, 0);
-  const absl::StatusOr<uint64_t> size = file.ok() ? (*file)->size() : file.status();
-  absl::Status status = size.status();
-  if (status.ok()) status = (*file)->read_at(0, std::min(*size, kMaxPositionFileBytes), saved_);
-  absl::StatusOr<SavedPosition> saved = status.ok() ? decode_position(saved_) : status;
+  if (env_.options.data_dir.empty()) return {};
+  absl::StatusOr<SavedPosition> saved = read_position(env_.files, env_.options.data_dir);
   if (saved.ok()) return *std::move(saved);
   KEELSON_LOG(env_.logger, kWarn, "cannot read the position file; starting without it",
               {"path", path_}, {"error", base::error_text(saved.status())});
@@ -48,8 +39,9 @@ void PositionSaver::stop() {
 }
 
 void PositionSaver::save() {
-  const std::optional<SavedPosition> position = progress_.position_to_save();
+  std::optional<SavedPosition> position = progress_.position_to_save();
   if (!position) return;
+  position->backend = env_.options.backend;
   std::string text = encode_position(*position);
   if (text == saved_) return;
   const std::string& folder = env_.options.data_dir;

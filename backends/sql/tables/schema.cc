@@ -74,22 +74,6 @@ absl::Status create_tables(Session& session) {
   return absl::OkStatus();
 }
 
-// The first rows are inserted together, so one without the version comes from a dump.
-absl::Status refuse_partial_dump(Session& session) {
-  for (const char* table : {"checkpoint", "identity", "log_head"}) {
-    KEELSON_ASSIGN_OR_RETURN(const bool exists, session.has_table(table));
-    if (!exists) continue;
-    KEELSON_ASSIGN_OR_RETURN(
-        const int64_t rows, session.query_integer(absl::StrCat("SELECT count(*) FROM {s}", table)));
-    KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_schema_version(session));
-    if (rows == 0 || version != 0) continue;
-    return error(kRejected,
-                 "the database is incomplete: table schema_version is missing or empty; if a dump "
-                 "is being restored, wait for it to finish");
-  }
-  return absl::OkStatus();
-}
-
 absl::Status insert_first_rows(Session& session, base::Random& random, int64_t version) {
   const Position empty;
   // Positive, so that every database and language holds it alike.
@@ -163,13 +147,18 @@ absl::Status explain(const absl::Status& status) {
 absl::Status prepare_schema(Session& session, base::Random& random, int64_t first_version) {
   const absl::StatusOr<int64_t> version = create_or_upgrade(session, random, first_version);
   if (!version.ok()) return explain(version.status());
-  if (*version == kBeingFilled) {
+  KEELSON_RETURN_IF_ERROR(check_schema_version(*version));
+  return adjust_tables(session);
+}
+
+absl::Status check_schema_version(int64_t version) {
+  if (version == kBeingFilled) {
     return absl::FailedPreconditionError(
         "a migration into this database was not finished: wait for `keelson migrate` or "
         "`keelson restore`, or run it again");
   }
-  if (*version <= kEncryptedVersion) return adjust_tables(session);
-  return absl::FailedPreconditionError(absl::StrCat("the database has schema version ", *version,
+  if (version <= kEncryptedVersion) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the database has schema version ", version,
                                                     ", but this release supports up to version ",
                                                     kEncryptedVersion, "; upgrade Keelson"));
 }
@@ -213,15 +202,20 @@ absl::Status drop_tables(Session& session) {
   return absl::OkStatus();
 }
 
-absl::Status refuse_kine(Session& session) {
-  const absl::StatusOr<bool> ours = session.has_table("schema_version");
-  const absl::StatusOr<bool> kine = ours.ok() && !*ours ? session.has_foreign_table("kine") : ours;
-  if (!kine.ok()) return base::with_context("cannot list the database's tables", kine.status());
-  if (*ours || !*kine) return absl::OkStatus();
-  KEELSON_RETURN_IF_ERROR(session.check_engine());  // an import would be refused
-  return absl::FailedPreconditionError(
-      "the database contains kine's table and no Keelson tables: import it with `keelson migrate` "
-      "(see its --help), or use another database or file to start empty");
+// The first rows are inserted together, so one without the version comes from a dump.
+absl::Status refuse_partial_dump(Session& session) {
+  for (const char* table : {"checkpoint", "identity", "log_head"}) {
+    KEELSON_ASSIGN_OR_RETURN(const bool exists, session.has_table(table));
+    if (!exists) continue;
+    KEELSON_ASSIGN_OR_RETURN(
+        const int64_t rows, session.query_integer(absl::StrCat("SELECT count(*) FROM {s}", table)));
+    KEELSON_ASSIGN_OR_RETURN(const int64_t version, read_schema_version(session));
+    if (rows == 0 || version != 0) continue;
+    return error(kRejected,
+                 "the database is incomplete: table schema_version is missing or empty; if a dump "
+                 "is being restored, wait for it to finish");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::sql

@@ -23,6 +23,9 @@ inline constexpr int64_t kBeingFilled = 1'000'000'000;
 absl::Status prepare_schema(Session& session, base::Random& random,
                             int64_t first_version = kSchemaVersion);
 
+// FailedPrecondition if the version is too new or kBeingFilled.
+absl::Status check_schema_version(int64_t version);
+
 // 0 if there is no complete schema.
 absl::StatusOr<int64_t> read_schema_version(Session& session);
 absl::Status set_schema_version(Session& session, int64_t version);
@@ -35,8 +38,7 @@ absl::Status add_encryption_schema(Session& session);
 // Drops what prepare_schema() created. REQUIRES: an open transaction.
 absl::Status drop_tables(Session& session);
 
-// FailedPrecondition if the database has kine's table and none of ours: to Kubernetes, an empty
-// store would look like a cluster that has lost everything.
-absl::Status refuse_kine(Session& session);
+// Fails if the tables have rows but no version, as while a dump is being loaded.
+absl::Status refuse_partial_dump(Session& session);
 
 }  // namespace keelson::sql

@@ -113,6 +113,8 @@ class RunningStore {
   // Waits until the member may serve clients (MemberPublisher). False if `timeout` passes first or
   // the store stops. Thread-safe.
   virtual bool wait_ready(base::Duration timeout) = 0;
+  // See model::StoreHealth::differs_from_quorum(). Thread-safe.
+  virtual void set_differs_from_quorum(bool differs) = 0;
   // Stops the log and the threads. Pending requests fail with kStopped or kTimeout, and later ones
   // with kStopped. Idempotent; the destructor calls it too.
   virtual void stop() = 0;

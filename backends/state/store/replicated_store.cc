@@ -141,6 +141,8 @@ model::StoreStatus ReplicatedStore::status() {
   status.pending_proposals = static_cast<int64_t>(proposals_.pending());
   status.repairing = log_.storage().damage() == backends::Damage::kRepairing;
   if (status.repairing) status.errors.emplace_back(model::kRepairingFault);
+  if (differs_from_quorum_)
+    status.errors.emplace_back(model::text_of(model::Error::kDiffersFromQuorum));
   if (log.disk_full) status.errors.emplace_back(model::kDiskFullFault);
   if (log.disk_stalled) status.errors.emplace_back(model::kDiskStalledFault);
   status.invalid_auth_token = options_.invalid_auth_token;

@@ -25,6 +25,7 @@
 // to be installed here, or to a client.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <utility>
@@ -53,6 +54,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   void set_event_sink(model::EventSink* sink) override { applier_.set_event_sink(sink); }
   absl::Status start() override;
   bool wait_ready(base::Duration timeout) override { return publisher_.wait_ready(timeout); }
+  void set_differs_from_quorum(bool differs) override { differs_from_quorum_ = differs; }
   void stop() override;
 
  private:
@@ -64,6 +66,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
 
   // model::Store
   bool auth_required() const override { return authorizer_.required(); }
+  bool differs_from_quorum() const override { return differs_from_quorum_; }
   uint64_t auth_revision() const override { return authorizer_.revision(); }
   std::shared_ptr<const model::AuthRules> auth_rules() override {
     return slot_.read()->auth_rules();
@@ -168,6 +171,7 @@ class ReplicatedStore final : public RunningStore, private model::Store, private
   ApplyLoop loop_;
   Watchdog watchdog_;
   StoreListener listener_;
+  std::atomic<bool> differs_from_quorum_{false};
 };
 
 }  // namespace keelson::store

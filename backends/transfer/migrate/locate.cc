@@ -2,10 +2,10 @@
 
 #include <set>
 
-#include "absl/strings/str_replace.h"
 #include "api/base/status.h"
 #include "backends/mysql/mysql_database.h"
 #include "backends/postgres/postgres_database.h"
+#include "backends/sql/tables/found_store.h"
 #include "backends/sql/tables/schema.h"
 #include "backends/sqlite/sqlite_database.h"
 #include "backends/sqlite/unfinished.h"
@@ -82,18 +82,6 @@ absl::Status choose_database(Endpoint& store, const std::string& schema) {
   return absl::OkStatus();
 }
 
-// `prefix` qualifies the names of the tables.
-bool is_unserved(sql::Session& session, const std::string& prefix) {
-  const sql::Param unfinished = sql::kBeingFilled;
-  bool unserved = false;
-  (void)session.run(
-      absl::StrReplaceAll("SELECT 1 FROM {s}log_head, {s}schema_version WHERE version = $1 OR "
-                          "(seq = 1 AND NOT EXISTS (SELECT 1 FROM {s}log))",
-                          {{"{s}", prefix}}),
-      {&unfinished, 1}, [&](const sql::Row&) { unserved = true; });
-  return unserved;
-}
-
 // Has no session if the file is missing, in use or unreadable.
 SqlPlace open_read_only(const std::string& path, base::FileSystem& files, base::Digests& digests) {
   SqlPlace out;
@@ -117,7 +105,7 @@ std::string find_unserved_schema(const SqlPlace& at, const std::string& schema) 
       {&own, 1}, [&](const sql::Row& row) { others.emplace_back(row.text(0)); });
   for (const std::string& other : others) {
     const std::string prefix = postgres::quoted_name(other) + ".";
-    if (is_unserved(*at.session, prefix)) return other;
+    if (sql::is_unserved_copy(*at.session, prefix)) return other;
   }
   return "";
 }
@@ -152,20 +140,18 @@ absl::Status locate(Endpoint& store, const std::string& schema, base::FileSystem
   return absl::OkStatus();
 }
 
-absl::Status locate_database(std::string& url, const std::vector<std::string>& places,
-                             const std::string& schema, bool must_exist) {
+absl::StatusOr<StoresElsewhere> locate_database(std::string& url,
+                                                const std::vector<std::string>& places,
+                                                const std::string& schema, bool must_exist) {
   const std::string preferred = places.empty() ? url : places.front();
   Probe own = probe(preferred, schema);
   if (own.error.ok()) url = preferred;
   if (url != preferred) own = probe(url, schema);
-  if (!own.error.ok() || own.contents == Contents::kStore) return own.error;
+  KEELSON_RETURN_IF_ERROR(own.error);
+  if (own.contents == Contents::kStore) return StoresElsewhere();
   for (const std::string& other : places) {
-    if (other == url || probe(other, schema).contents != Contents::kStore) continue;
-    // Both may be one database, whose tables another instance has just created.
-    if (probe(url, schema).contents == Contents::kStore) return absl::OkStatus();
-    return absl::FailedPreconditionError("the server would start empty on " + shown_database(url) +
-                                         ", but the URL can also mean " + shown_database(other) +
-                                         ", which has a store: " + kNameTheDatabase);
+    if (other != url && probe(other, schema).contents == Contents::kStore)
+      return StoresElsewhere{.database = shown_database(other)};
   }
   if (must_exist) {
     return absl::FailedPreconditionError(
@@ -174,18 +160,12 @@ absl::Status locate_database(std::string& url, const std::vector<std::string>& p
         "different name for each cluster in the database");
   }
   KEELSON_RETURN_IF_ERROR(check_other_schemas(*own.at.session, schema));
-  const std::string other = find_unserved_schema(own.at, schema);
-  if (other.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "the server would start empty in the schema " + schema +
-      ", but a restore or migration wrote to the schema " + other +
-      ", which no server has used: pass --backend-schema=" + other +
-      ", or to start empty, first run CREATE SCHEMA " + schema);
+  return StoresElsewhere{.unserved_schema = find_unserved_schema(own.at, schema)};
 }
 
 bool has_unserved_copy(const std::string& path, base::FileSystem& files, base::Digests& digests) {
   const SqlPlace at = open_read_only(path, files, digests);
-  return at.session != nullptr && is_unserved(*at.session, "");
+  return at.session != nullptr && sql::is_unserved_copy(*at.session, "");
 }
 
 std::vector<std::string> find_kine_tables(const Endpoint& store, base::FileSystem& files,

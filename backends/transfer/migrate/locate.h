@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "api/base/digest.h"
 #include "api/base/file.h"
 #include "backends/transfer/migrate/endpoint.h"
@@ -21,13 +22,21 @@ std::vector<std::string> existing_files(const std::vector<std::string>& names,
 // one. FailedPrecondition if several are.
 absl::Status locate(Endpoint& store, const std::string& schema, base::FileSystem& files);
 
+// Stores that a server may have been meant to open. The fields are "" if there is none.
+struct StoresElsewhere {
+  std::string database = "";  // another one that the URL can mean, without its password
+  // A schema or an SQLite file that a restore or migration has written to, and no server since.
+  std::string unserved_schema = "";
+  std::string unserved_file = "";
+};
+
 // For a server on PostgreSQL, which never moves to another database or schema by itself, because
 // that may be another cluster's. Sets `url` to the first of `places` if that accepts connections.
-// FailedPrecondition if the server would create an empty store although the data is in another of
-// `places`, or was copied with another --backend-schema, or if `must_exist` and `schema` has no
-// store.
-absl::Status locate_database(std::string& url, const std::vector<std::string>& places,
-                             const std::string& schema, bool must_exist);
+// Looks elsewhere only if `schema` has no store. FailedPrecondition if the operator then has to
+// name a schema: with `must_exist`, or beside kine's table (other_schemas.h).
+absl::StatusOr<StoresElsewhere> locate_database(std::string& url,
+                                                const std::vector<std::string>& places,
+                                                const std::string& schema, bool must_exist);
 
 // Whether a restore or migration has written to the SQLite file, and no server since. False if the
 // file cannot be read.

@@ -5,6 +5,7 @@
 
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "backends/contract/formats/backup_state_file.h"
 #include "backends/contract/formats/member_json.h"
 #include "backends/native/startup/seed.h"
 #include "backends/native/startup/unfinished.h"
@@ -101,8 +102,10 @@ class NativeDestination final : public Destination {
     KEELSON_ASSIGN_OR_RETURN(std::vector<std::string> names, parts_.files.list(folder_));
     std::erase(names, native::kUnfinishedMember);
     std::erase(names, "lost+found");  // of a new file system
-    std::erase_if(names,
-                  [](const std::string& name) { return name.starts_with(sql::kPositionFile); });
+    // An SQL instance keeps no data in these.
+    std::erase_if(names, [](const std::string& name) {
+      return name.starts_with(sql::kPositionFile) || name.starts_with(backends::kBackupStateFile);
+    });
     if (!names.empty()) {
       return absl::AlreadyExistsError(folder_ + " is not empty: it contains " + names.front());
     }

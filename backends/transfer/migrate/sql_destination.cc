@@ -7,6 +7,7 @@
 #include "api/base/status.h"
 #include "backends/sql/crypt/keyring_fence.h"
 #include "backends/sql/crypt/keyring_table.h"
+#include "backends/sql/tables/found_store.h"
 #include "backends/sql/tables/kv_table.h"
 #include "backends/sql/tables/loader.h"
 #include "backends/sql/tables/schema.h"
@@ -28,6 +29,7 @@ class SqlDestination final : public Destination {
   bool leaderless() const override { return true; }
 
   absl::Status prepare() override { return claim_.acquire(); }
+  void set_final_kine_id(int64_t id) override { final_kine_id_ = id; }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
@@ -78,6 +80,7 @@ class SqlDestination final : public Destination {
     }
     KEELSON_RETURN_IF_ERROR(move_head(rows, empty.at.seq));
     KEELSON_RETURN_IF_ERROR(chain.end());
+    KEELSON_RETURN_IF_ERROR(sql::record_copy(session, final_kine_id_));
     // A server with keys that was stopped before its first entry also leaves a keyring.
     KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring stored, sql::read_keyring(session));
     return sql::set_schema_version(
@@ -123,6 +126,7 @@ class SqlDestination final : public Destination {
   const Parts parts_;
   SqlClaim claim_;
   const SqlPlace& at_ = claim_.place();
+  int64_t final_kine_id_ = 0;
 };
 
 }  // namespace

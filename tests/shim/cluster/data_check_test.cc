@@ -102,5 +102,27 @@ TEST(RestoredMember, EndsIfAnyPeerDiffers) {
               testing::HasSubstr("member 3 has different data: the evidence"));
 }
 
+// Of member 1 among `voters`. The peers of `differing` have other data, and those of `group` agree.
+Standing standing_among(uint64_t voters, const std::vector<uint64_t>& differing,
+                        const std::vector<uint64_t>& group) {
+  std::vector<model::Member> members, other_group;
+  PeerVerdicts verdicts;
+  for (uint64_t id = 1; id <= voters + 1; ++id)
+    members.push_back({MemberId(id), "", {}, {}, /*is_learner=*/id > voters});
+  for (const uint64_t id : differing) verdicts[MemberId(id)] = {Agreement::kDifferent};
+  for (const uint64_t id : group) other_group.push_back(members.at(id - 1));
+  return judge_standing(MemberId(1), members, verdicts, other_group);
+}
+
+TEST(Standing, OnlyAQuorumThatAgreesExcludesAMember) {
+  EXPECT_EQ(standing_among(3, {2, 3}, {2, 3}), Standing::kOutsideQuorum);
+  EXPECT_EQ(standing_among(5, {2, 3, 4}, {2, 3, 4}), Standing::kOutsideQuorum);
+  EXPECT_EQ(standing_among(3, {2, 3}, {2}), Standing::kUndecided);
+  EXPECT_EQ(standing_among(3, {2}, {2, 3}), Standing::kUndecided);
+  EXPECT_EQ(standing_among(3, {2, 4}, {2, 4}), Standing::kUndecided);
+  EXPECT_EQ(standing_among(2, {2}, {2}), Standing::kUndecided);
+  EXPECT_EQ(standing_among(1, {2}, {2}), Standing::kInQuorum);
+}
+
 }  // namespace
 }  // namespace keelson::cluster

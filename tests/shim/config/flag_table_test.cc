@@ -101,6 +101,7 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
                               "fair-scheduling",
                               "force-new-cluster-ignore-peers",
                               "encryption-config",
+                              "accept-store",
                               "encryption-prefix",
                               "encryption-seal-snapshots",
                               "backend-url",

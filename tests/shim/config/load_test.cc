@@ -293,7 +293,7 @@ TEST(Load, SealedSnapshotsNeedKeys) {
   const Outcome outcome = run({{"--encryption-seal-snapshots", "--encryption-config=/e"}, {}, ""});
   ASSERT_EQ(outcome.exit_code, -1);
   EXPECT_TRUE(outcome.config.values.boolean("encryption-seal-snapshots"));
-  EXPECT_FALSE(
+  EXPECT_TRUE(
       run({{"--encryption-config=/e"}, {}, ""}).config.values.boolean("encryption-seal-snapshots"));
 }
 

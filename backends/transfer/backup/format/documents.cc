@@ -55,6 +55,7 @@ bool parse_optional_time(const Json& json, const char* field, absl::Time& out) {
 // The fields that release 11f7a95 does not write.
 bool parse_optional_fields(const Json& json, Head& out) {
   out.raft_state = json.value("raft_state", "");
+  out.encrypted = json.value("encrypted", false);
   out.merged_into = json.value("merged_into", "");
   if (json.contains("interval_ms"))
     out.interval = absl::Milliseconds(json.at("interval_ms").get<uint32_t>());
@@ -77,6 +78,7 @@ void add_optional_fields(const Head& head, OrderedJson& out) {
   out["raft_state"] = head.raft_state;
   out["interval_ms"] = absl::ToInt64Milliseconds(head.interval);
   out["created"] = time_text(head.created);
+  if (head.encrypted) out["encrypted"] = true;
   if (head.broken_at != absl::InfinitePast()) out["broken_at"] = time_text(head.broken_at);
   if (head.parent) {
     out["parent"] = head.parent->timeline;

@@ -66,6 +66,7 @@ struct Head {
   std::vector<TimeGap> time_gaps;  // ascending
   // A file is lost, so no full backup up to this time leads to the head.
   absl::Time broken_at = absl::InfinitePast();
+  bool encrypted = false;  // the writer encrypts values; releases before 0.7.0 do not say
 
   // Merges the oldest gaps if there are many, which overstates them.
   void add_time_gap(const TimeGap& gap);

@@ -5,6 +5,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "backends/transfer/backup/format/catalog.h"
 
 namespace keelson::backup {
 
@@ -61,12 +62,46 @@ absl::Status Archiver::run(Demand demand) {
     }
     const Action action = election_.decide(seen);
     if (const Tip* now = election_.tip()) buffer_.trim(now->head.revision);
+    if (const Tip* own = election_.own_timeline()) timeline_is_encrypted_ = own->head.encrypted;
+    KEELSON_RETURN_IF_ERROR(refuse_plaintext(action));
     KEELSON_RETURN_IF_ERROR(execute(action, seen));
     if (!action.ends_step()) continue;
-    if (const Tip* own = election_.own_timeline()) KEELSON_RETURN_IF_ERROR(ownership_.record(*own));
-    return absl::OkStatus();
+    const Tip* own = election_.own_timeline();
+    return own != nullptr ? record_timeline(*own) : absl::OkStatus();
   }
   return absl::AbortedError("the timelines keep changing; check what else writes to --backup-url");
+}
+
+absl::Status Archiver::record_timeline(const Tip& own) {
+  KEELSON_RETURN_IF_ERROR(ownership_.record(own));
+  // The first heartbeat follows the review, which asks whether an operator has chosen the store.
+  MemberState* state = context_.options.state;
+  if (state != nullptr && own.head.heartbeats > 0) state->set_timeline(own.timeline);
+  return absl::OkStatus();
+}
+
+// Below a mount point whose volume is missing, a new timeline would look like a healthy backup.
+absl::Status Archiver::refuse_emptied_destination(Demand demand) const {
+  const MemberState* state = context_.options.state;
+  const bool had_timeline = state != nullptr && !state->timeline().empty();
+  if (!had_timeline || demand == Demand::kBackup) return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(const auto timelines, list_timelines(context_.objects));
+  if (!timelines.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the destination is empty, but this member has had the timeline " + state->timeline() +
+      " in it: mount its volume, or run `keelson backup now` if it was emptied on purpose");
+}
+
+// While encryption is enabled one member at a time, those that lack it leave the backups to the
+// others. A configuration that encrypts nothing is the operator's request for plaintext.
+absl::Status Archiver::refuse_plaintext(const Action& action) const {
+  const bool writes_values = action.kind == Action::kAdvance || action.kind == Action::kAppend ||
+                             action.kind == Action::kMerge || action.kind == Action::kClaim;
+  if (!writes_values || !timeline_is_encrypted_ || context_.key_manager.configured())
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the backups are encrypted, and this member would write them in plaintext: start it with "
+      "--encryption-config");
 }
 
 absl::Status Archiver::finish(StepEnd end) {
@@ -90,6 +125,7 @@ absl::Status Archiver::finish(StepEnd end) {
 
 absl::Status Archiver::observe(Observation& seen) {
   const base::Clock& clock = context_.runtime.clock;
+  if (election_.tip() == nullptr) KEELSON_RETURN_IF_ERROR(refuse_emptied_destination(seen.demand));
   if (const std::optional<SearchScope> scope = election_.due_search(clock.now(), seen.demand)) {
     KEELSON_ASSIGN_OR_RETURN(seen.search, search_timelines(context_, history_, ownership_, *scope));
   }
@@ -113,7 +149,7 @@ absl::Status Archiver::observe(Observation& seen) {
 absl::Status Archiver::observe_head(const Tip& tip, Observation& seen) {
   seen.head = read_head(context_.objects, tip.timeline);
   seen.of_peer = written_by_peer(context_, seen.head.ok() ? *seen.head : tip.head);
-  if (is_missing_or_damaged(seen.head.status())) return absl::OkStatus();
+  if (is_missing_or_damaged(seen.head.status())) return refuse_emptied_destination(seen.demand);
   KEELSON_RETURN_IF_ERROR(seen.head.status());
   seen.position = history_.synchronize();
   seen.match = history_.match(*seen.head, seen.position);

@@ -42,6 +42,9 @@ class Archiver {
  private:
   bool has_changes_at_stop(Demand demand);
   absl::Status run(Demand demand);
+  absl::Status record_timeline(const Tip& own);
+  absl::Status refuse_emptied_destination(Demand demand) const;
+  absl::Status refuse_plaintext(const Action& action) const;
   absl::Status finish(StepEnd end);
   absl::Status observe(Observation& seen);
   absl::Status observe_head(const Tip& tip, Observation& seen);
@@ -59,6 +62,7 @@ class Archiver {
   Ownership ownership_;
   MissingWritesMonitor missing_writes_;
   WriterElection election_;
+  bool timeline_is_encrypted_ = false;  // the last one that this member was on
 };
 
 }  // namespace keelson::backup

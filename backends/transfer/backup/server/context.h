@@ -10,6 +10,7 @@
 #include "backends/contract/state_reader.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "backends/transfer/backup/election/writer_election.h"
+#include "backends/transfer/backup/server/member_state.h"
 #include "backends/transfer/backup/server/missing_writes.h"
 #include "backends/transfer/backup/server/retention.h"
 #include "backends/transfer/backup/server/schedule.h"
@@ -29,9 +30,10 @@ struct Options {
   // The part of the location that stays when the data is replaced, in hex digits. "" for a store
   // that is not meant to survive a restart, which never warns about missing writes.
   std::string place;
-  // The following two are needed with a place. They are called on any thread, after start().
+  // The following two are needed with a place. They are called once the store has recovered.
   std::function<StoreOrigin()> origin;
   std::function<std::string(const std::string& timeline)> restore_command;  // for a shell
+  MemberState* state = nullptr;  // must outlive the service; an Archiver can do without
   Schedule schedule;
   Retention retention;
   base::Duration archive_interval = std::chrono::seconds(5);

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <memory>
 
+#include "api/base/status.h"
 #include "api/base/wire.h"
+#include "backends/transfer/backup/format/segment.h"
 #include "backends/transfer/backup/format/snapshot_download.h"
 
 namespace keelson::backup {
@@ -89,6 +91,31 @@ Match LocalHistory::match_changes(const Head& head, const Position& position) co
   if (!records) return Match::kUnknown;
   const bool same = sha256(*records, head.digest.with_values) == head.digest.sha256;
   return same ? Match::kSame : Match::kDifferent;
+}
+
+absl::StatusOr<Coverage> LocalHistory::coverage_of(const Head& head, Revision last,
+                                                   const Position& position) const {
+  if (context_.store.published_revision() < last) return Coverage::kLacks;
+  const Match match = match_changes(head, position);
+  if (match != Match::kUnknown) return match == Match::kSame ? Coverage::kHas : Coverage::kLacks;
+  // A bump hides the revision that the store had. But the log of an SQL store goes on counting.
+  const bool lost_entries = !context_.options.has_leader && position.index < head.index;
+  if (!lost_entries) return Coverage::kUnknown;
+  // The lost entries may only have renewed leases.
+  KEELSON_ASSIGN_OR_RETURN(const bool reached, has_row_before_compaction(last));
+  return reached ? Coverage::kUnknown : Coverage::kLostBeforeBump;
+}
+
+absl::StatusOr<bool> LocalHistory::has_row_before_compaction(Revision from) const {
+  bool out = false;
+  KEELSON_RETURN_IF_ERROR(context_.state.read_state([&](const auto& source, auto) {
+    source.key_rows_after(from - 1, [&](std::string_view row_key, std::string_view) {
+      out = revision_of_row(row_key) < source.compacted();
+      return false;
+    });
+    return absl::OkStatus();
+  }));
+  return out;
 }
 
 }  // namespace keelson::backup

@@ -34,8 +34,13 @@ class LocalHistory {
   Match match(const Head& head, const Position& position) const;
   // Likewise, but by the changes of keys alone, whatever the log's index is.
   Match match_changes(const Head& head, const Position& position) const;
+  // Whether the store has the changes of a timeline with this head, which reaches the revision
+  // `last`. REQUIRES: as match().
+  absl::StatusOr<Coverage> coverage_of(const Head& head, Revision last,
+                                       const Position& position) const;
 
  private:
+  absl::StatusOr<bool> has_row_before_compaction(Revision from) const;
   std::string sha256(std::span<const model::RecordRef> records, bool with_values) const;
 
   const Context& context_;

@@ -1,9 +1,10 @@
-// Decides whether a store lacks writes that its own backups have, and whether to warn about them.
-// Pure. missing_writes_monitor.h observes for it. docs/decisions/0014-backup-timelines.md has the
-// reasons.
+// Decides whether a store lacks writes that its own backups have. Pure.
+// docs/decisions/0014-backup-timelines.md has the reasons.
 //
-// The decision is made once, before a writer first advances a timeline, and is stored in that
-// timeline. Later timelines of the store inherit it until an operator dismisses it or restores.
+// A start decides before it serves, if the destination responds; start_review.h observes for that.
+// A running store decides before a writer first advances a timeline, and can only warn;
+// missing_writes_monitor.h observes for that. The warning is stored in that timeline, and later
+// timelines of the store inherit it until an operator dismisses it or restores.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +18,8 @@ namespace keelson::backup {
 
 // How the store of this process came to its state.
 struct StoreOrigin {
-  bool empty = false;     // it had no writes when the process started, and joined no cluster
-  bool restored = false;  // this is the first start on a data directory that a restore wrote
+  bool empty = false;   // it had no writes when the process started, and joined no cluster
+  bool chosen = false;  // see MemberState::chosen_by_operator()
   // This instance has bumped the revision, or has seen its database go back.
   bool noticed_loss = false;
 };
@@ -35,6 +36,9 @@ struct RelatedTimeline {
 // The timelines that this store was on last, before `own`: at most two of `others`.
 std::vector<RelatedTimeline> choose_predecessors(const std::string& own, const Head& own_head,
                                                  std::span<const RelatedTimeline> others);
+
+// Whether this store's cluster has written one of `others` from this place, before `later`.
+bool ran_here_before(const RelatedTimeline& later, std::span<const RelatedTimeline> others);
 
 // Whether the store has the last change that a timeline can restore.
 enum class Coverage : uint8_t {
@@ -59,6 +63,21 @@ struct Predecessor {
 // restored on purpose.
 std::vector<MissingWrites> find_missing_writes(const StoreOrigin& origin,
                                                const Predecessor& predecessor, absl::Time now);
+
+// A timeline of the same cluster or place, as a start sees it. Only its head counts, because to
+// list its changes takes too long.
+struct ComparedTimeline {
+  RelatedTimeline timeline;
+  Coverage coverage = Coverage::kUnknown;
+  std::vector<MissingWrites> missing = {};  // what its store lacked
+};
+
+// What a store lacks that has not served since its start, and therefore need not serve. Until
+// MissingWrites::warn_from, another store may prove to be writing that timeline. `all` is oldest
+// first. `can_fail_over`: its database can lose writes without a mistake of the operator.
+std::vector<MissingWrites> find_missing_at_start(const StoreOrigin& origin, bool can_fail_over,
+                                                 std::span<const ComparedTimeline> all,
+                                                 absl::Time now);
 
 // Whether a running store has continued the timeline, whose head is `head`. Its writes are then not
 // lost: this store is a copy, or another cluster with the same ID.

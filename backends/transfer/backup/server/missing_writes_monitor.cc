@@ -16,21 +16,22 @@ bool names_timeline(const std::vector<MissingWrites>& all, const std::string& ti
   return std::ranges::count(all, timeline, &MissingWrites::timeline) > 0;
 }
 
-bool ran_here_before(const RelatedTimeline& later, const std::vector<RelatedTimeline>& others) {
-  return std::ranges::any_of(others, [&](const RelatedTimeline& each) {
-    return each.same_cluster && each.same_place && each.name < later.name;
-  });
+}  // namespace
+
+RelatedTimeline relate_timeline(const Context& context, const std::string& name, Head head,
+                                bool same_place) {
+  const bool same_cluster = cluster_of_timeline(name) == context.cluster.cluster_id();
+  const bool renamed = head.writer_member == context.cluster.local_id() &&
+                       head.writer_name != context.options.member_name;
+  return {name, std::move(head), same_cluster, same_place, renamed};
 }
 
-// A file that cannot be used must not stop the backups.
 absl::StatusOr<std::vector<MissingWrites>> read_usable_missing_writes(objects::ObjectStore& objects,
                                                                       const std::string& timeline) {
   absl::StatusOr<std::vector<MissingWrites>> out = read_missing_writes(objects, timeline);
   if (is_unusable(out.status())) return std::vector<MissingWrites>();
   return out;
 }
-
-}  // namespace
 
 absl::Status MissingWritesMonitor::review(const Tip& tip, const std::string& location) {
   KEELSON_CHECK(tip.confirmed, "a copy of a store does not write the timeline of its original");
@@ -74,10 +75,7 @@ absl::StatusOr<std::vector<RelatedTimeline>> MissingWritesMonitor::other_timelin
                   : head.status();
     if (is_unusable(same_place.status())) continue;
     KEELSON_RETURN_IF_ERROR(same_place.status());
-    const bool same_cluster = cluster_of_timeline(name) == context_.cluster.cluster_id();
-    const bool renamed = head->writer_member == context_.cluster.local_id() &&
-                         head->writer_name != context_.options.member_name;
-    out.push_back({name, *std::move(head), same_cluster, *same_place, renamed});
+    out.push_back(relate_timeline(context_, name, *std::move(head), *same_place));
   }
   return out;
 }
@@ -106,38 +104,14 @@ absl::StatusOr<Predecessor> MissingWritesMonitor::examine(const RelatedTimeline&
   out.has_what_it_lacked = std::ranges::any_of(lacked, [&](const Head& head) {
     return head.revision > 1 && history_.match_changes(head, position) == Match::kSame;
   });
-  KEELSON_ASSIGN_OR_RETURN(out.coverage, coverage_of(timeline.head, out.last_revision, position));
+  KEELSON_ASSIGN_OR_RETURN(out.coverage,
+                           history_.coverage_of(timeline.head, out.last_revision, position));
   if (out.coverage == Coverage::kLostBeforeBump && context_.options.shared) {
     // A dump may have been loaded under this process, which keeps its first location.
     const std::string current = context_.options.location().value_or(location);
     KEELSON_ASSIGN_OR_RETURN(const bool same_tables, has_writer(objects, timeline.name, current));
     out.tables_replaced = !same_tables;
   }
-  return out;
-}
-
-absl::StatusOr<Coverage> MissingWritesMonitor::coverage_of(const Head& head, Revision last,
-                                                           const Position& position) {
-  if (context_.store.published_revision() < last) return Coverage::kLacks;
-  const Match match = history_.match_changes(head, position);
-  if (match != Match::kUnknown) return match == Match::kSame ? Coverage::kHas : Coverage::kLacks;
-  // A bump hides the revision that the store had. But the log of an SQL store goes on counting.
-  const bool lost_entries = !context_.options.has_leader && position.index < head.index;
-  if (!lost_entries) return Coverage::kUnknown;
-  // The lost entries may only have renewed leases.
-  KEELSON_ASSIGN_OR_RETURN(const bool reached, has_row_before_compaction(last));
-  return reached ? Coverage::kUnknown : Coverage::kLostBeforeBump;
-}
-
-absl::StatusOr<bool> MissingWritesMonitor::has_row_before_compaction(Revision from) {
-  bool out = false;
-  KEELSON_RETURN_IF_ERROR(context_.state.read_state([&](const auto& source, auto) {
-    source.key_rows_after(from - 1, [&](std::string_view row_key, std::string_view) {
-      out = revision_of_row(row_key) < source.compacted();
-      return false;
-    });
-    return absl::OkStatus();
-  }));
   return out;
 }
 
@@ -171,8 +145,9 @@ void MissingWritesMonitor::log_changes(const std::vector<MissingWrites>& warning
   for (const MissingWrites& each : warnings) {
     if (names_timeline(warnings_, each.timeline)) continue;
     KEELSON_LOG(logger, kWarn,
-                "this store lacks writes that its backup has; it was started on older or empty "
-                "data. Restore them into a new store, or dismiss this warning",
+                "this store lacks writes that its backup has; its database lost them, or it was "
+                "started on older data while the backup was unreachable. Restore them into a new "
+                "store, or dismiss this warning",
                 {"timeline", each.timeline}, {"archived-revision", each.revision},
                 {"archived-time", time_text(each.time)},
                 {"restore-command", context_.options.restore_command(each.timeline)},

@@ -32,8 +32,6 @@ class MissingWritesMonitor {
   absl::StatusOr<std::vector<RelatedTimeline>> other_timelines(const Tip& tip,
                                                                const std::string& location);
   absl::StatusOr<Predecessor> examine(const RelatedTimeline& timeline, const std::string& location);
-  absl::StatusOr<Coverage> coverage_of(const Head& head, Revision last, const Position& position);
-  absl::StatusOr<bool> has_row_before_compaction(Revision from);
   void log_changes(const std::vector<MissingWrites>& warnings) const;
 
   const Context& context_;
@@ -44,6 +42,14 @@ class MissingWritesMonitor {
   std::string quiet_timeline_, quiet_writer_;
   std::vector<MissingWrites> warnings_;
 };
+
+// How this member's store relates to a timeline.
+RelatedTimeline relate_timeline(const Context& context, const std::string& name, Head head,
+                                bool same_place);
+
+// Empty for a file that cannot be used, because that must not stop the backups.
+absl::StatusOr<std::vector<MissingWrites>> read_usable_missing_writes(objects::ObjectStore& objects,
+                                                                      const std::string& timeline);
 
 // The command that ends the warning about `timeline`. `url` is --backup-url.
 std::string dismiss_command(const std::string& url, const std::string& timeline);

@@ -81,21 +81,26 @@ void Service::add_gauges() {
         [this] { return static_cast<double>(buffer_.bytes()); });
 }
 
+StartReview Service::start_review() {
+  return {context_, buffer_,
+          [this](std::function<void()> body) { start_thread("backup-review", std::move(body)); }};
+}
+
 void Service::start() {
   {
     base::Lock lock(mutex_);
     archiving_ = true;
   }
-  start_thread("backup-clock", &Service::run_clock);
-  start_thread("backup-changes", &Service::run_archiver);
-  start_thread("backup-full", &Service::run_full_backups);
+  start_thread("backup-clock", [this] { run_clock(); });
+  start_thread("backup-changes", [this] { run_archiver(); });
+  start_thread("backup-full", [this] { run_full_backups(); });
 }
 
-void Service::start_thread(const char* name, void (Service::*body)()) {
+void Service::start_thread(const char* name, std::function<void()> body) {
   base::Lock lock(mutex_);
   ++running_;
-  threads_.push_back(context_.runtime.threads.start(name, [this, body] {
-    (this->*body)();
+  threads_.push_back(context_.runtime.threads.start(name, [this, body = std::move(body)] {
+    body();
     base::Lock end_lock(mutex_);
     --running_;
     wake_on_stop_.notify_all();
@@ -268,6 +273,12 @@ base::Duration Service::age(int64_t time_ms) const {
       std::max(wall_time(context_.runtime.clock) - since, absl::ZeroDuration()));
 }
 
+model::MissingWrites Service::describe(const MissingWrites& missing) const {
+  return {missing.timeline, missing.revision, absl::ToUnixMillis(missing.time),
+          context_.options.restore_command(missing.timeline),
+          dismiss_command(context_.options.url, missing.timeline)};
+}
+
 model::BackupStatus Service::status() const {
   model::BackupStatus out;
   out.enabled = true;
@@ -280,11 +291,7 @@ model::BackupStatus Service::status() const {
   out.active = active_;
   const std::vector<MissingWrites> missing_writes = missing_writes_;
   lock.unlock();
-  for (const MissingWrites& each : missing_writes) {
-    out.missing_writes.push_back({each.timeline, each.revision, absl::ToUnixMillis(each.time),
-                                  context_.options.restore_command(each.timeline),
-                                  dismiss_command(out.url, each.timeline)});
-  }
+  for (const MissingWrites& each : missing_writes) out.missing_writes.push_back(describe(each));
   scheduler_.report(tip, out);
   if (!archive_status.ok()) out.error = base::error_text(archive_status);
   // The head's time is by another clock, which may be ahead.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "backends/transfer/backup/server/change_buffer.h"
 #include "backends/transfer/backup/server/context.h"
 #include "backends/transfer/backup/server/full_scheduler.h"
+#include "backends/transfer/backup/server/start_review.h"
 
 namespace keelson::backup {
 
@@ -26,6 +28,8 @@ class Service final : public model::Backups {
 
   // Must receive all of the store's events.
   model::EventSink& sink() { return buffer_; }
+  // For use before start(). REQUIRES: Options::place.
+  StartReview start_review();
   // REQUIRES: the store has recovered.
   void start();
   // Archives the last changes, unless that takes more than a few seconds. Abandons a full backup
@@ -33,6 +37,8 @@ class Service final : public model::Backups {
   // file system: the destructor would then wait for it, so the process should exit instead.
   bool stop();
 
+  // With the commands that an operator can choose between.
+  model::MissingWrites describe(const MissingWrites& missing) const;
   model::BackupStatus status() const override;
   void back_up_now(base::Done<absl::StatusOr<model::FullBackup>> done) override;
 
@@ -41,7 +47,7 @@ class Service final : public model::Backups {
 
   void add_gauges();
   void on_buffer_filled();
-  void start_thread(const char* name, void (Service::*body)());
+  void start_thread(const char* name, std::function<void()> body);
   void run_clock();
   void run_archiver();
   // Leaves the requests in `waiting` until this member is the writer.

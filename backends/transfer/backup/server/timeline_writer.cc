@@ -140,6 +140,7 @@ absl::Status TimelineWriter::commit(Tip& tip, Head head) {
   head.merged_into.clear();
   head.interval = absl::FromChrono(context_.options.archive_interval);
   head.raft_state = raft_state(context_);
+  head.encrypted = context_.key_manager.keys()->encrypts();
   head.writer_member = context_.cluster.local_id();
   head.writer_name = context_.options.member_name;
   KEELSON_RETURN_IF_ERROR(write_head(context_.objects, tip.timeline, head));

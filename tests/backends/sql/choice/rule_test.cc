@@ -270,5 +270,32 @@ TEST(PositionFile, IsReadWholeOrNotAtAll) {
   EXPECT_FALSE(sql::decode_position(damaged).ok());
 }
 
+Observation beating(Observation seen, int64_t heartbeat) {
+  seen.heartbeat = heartbeat;
+  return seen;
+}
+
+TEST_F(Rule, ANewInstanceNeedsWitnessesWhileAServerIsSilent) {
+  memory_ = {};
+  situation_.starting = true;
+  const Observation used = named(copy("a"));
+  EXPECT_THAT(choose({beating(used, 500), down("b")}), HasSubstr("checking whether instances"));
+  EXPECT_THAT(choose({beating(used, 500), down("b")}), HasSubstr("checking whether instances"));
+  EXPECT_THAT(choose({used, down("b")}), HasSubstr("may be a former primary"));
+  EXPECT_EQ(choose({beating(used, 1500), down("b")}), "use a");
+}
+
+TEST_F(Rule, ANewInstanceNeedsNoWitnessOtherwise) {
+  situation_.starting = true;
+  EXPECT_EQ(choose({named(copy("a")), down("b")}), "use a");
+  memory_ = {};
+  EXPECT_EQ(choose({named(copy("a")), copy("b", Role::kReplica)}), "use a");
+  EXPECT_THAT(choose({down("a"), copy("b")}), HasSubstr("waiting 15 s"));
+  pass(15);
+  EXPECT_EQ(choose({down("a"), copy("b")}), "use b");
+  situation_.several_primaries = true;
+  EXPECT_EQ(choose({named(copy("a")), down("b")}), "use a");
+}
+
 }  // namespace
 }  // namespace keelson::tests

@@ -105,7 +105,7 @@ TEST_F(MissingWritesDecision, IsInheritedUntilARestore) {
   EXPECT_THAT(missing(), ElementsAre("a", "b"));
   predecessor_.coverage = Coverage::kUnknown;
   EXPECT_THAT(missing(), ElementsAre("a"));
-  origin_.restored = true;
+  origin_.chosen = true;
   EXPECT_THAT(missing(), IsEmpty());
 }
 
@@ -157,6 +157,78 @@ TEST(ShellWord, QuotesOnlyWhatAShellWouldChange) {
   EXPECT_EQ(base::shell_word("/mnt/backups"), "/mnt/backups");
   EXPECT_EQ(base::shell_word("s3://b/p?region=a&x=it's"), R"('s3://b/p?region=a&x=it'"'"'s')");
   EXPECT_EQ(base::shell_word(""), "''");
+}
+
+class AtStart : public testing::Test {
+ protected:
+  void add(RelatedTimeline timeline, Coverage coverage) {
+    timeline.head.revision = 50;
+    all_.push_back({std::move(timeline), coverage});
+  }
+  std::vector<MissingWrites> missing() const {
+    return find_missing_at_start(origin_, can_fail_over_, all_, kNoticed);
+  }
+  std::vector<std::string> lacked() const {
+    std::vector<std::string> out;
+    for (const MissingWrites& each : missing()) out.push_back(each.timeline);
+    return out;
+  }
+
+  StoreOrigin origin_;
+  bool can_fail_over_ = false;
+  std::vector<ComparedTimeline> all_;
+};
+
+TEST_F(AtStart, AStoreBehindItsLastTimelineLacksWrites) {
+  add(written_here("a", 500), Coverage::kHas);
+  EXPECT_THAT(lacked(), IsEmpty());
+  add(written_here("b", 10), Coverage::kLacks);
+  EXPECT_THAT(lacked(), ElementsAre("b"));
+  origin_.chosen = true;
+  EXPECT_THAT(lacked(), IsEmpty());
+}
+
+TEST_F(AtStart, AStoreOwesNothingToItsCopies) {
+  add(written_here("a", 500), Coverage::kUnknown);
+  add(written_elsewhere("b", 10), Coverage::kLacks);
+  EXPECT_THAT(lacked(), IsEmpty());
+}
+
+TEST_F(AtStart, AStoreThatHasGoneOnIsNotStopped) {
+  add(written_here("a", 500), Coverage::kLacks);
+  add(written_here("b", 10), Coverage::kHas);
+  all_.back().missing.push_back({"a", 50, kNoticed, 100, absl::InfinitePast()});
+  EXPECT_THAT(lacked(), IsEmpty());
+}
+
+TEST_F(AtStart, AMemberFollowsItsClusterToALaterTimeline) {
+  add(written_here("a", 500), Coverage::kLacks);
+  add(written_elsewhere("b", 10), Coverage::kHas);
+  EXPECT_THAT(lacked(), IsEmpty());
+}
+
+TEST_F(AtStart, TheRightDataMayComeBack) {
+  add(written_here("a", 500), Coverage::kHas);
+  add(written_here("b", 10), Coverage::kLacks);
+  all_.back().missing.push_back({"a", 50, kNoticed, 100, absl::InfinitePast()});
+  EXPECT_THAT(lacked(), IsEmpty());
+}
+
+TEST_F(AtStart, OnlyAFailoverGoesOnAfterItsBump) {
+  add(written_here("a", 10), Coverage::kLostBeforeBump);
+  origin_.noticed_loss = true;
+  EXPECT_THAT(lacked(), ElementsAre("a"));
+  can_fail_over_ = true;
+  EXPECT_THAT(lacked(), IsEmpty());
+}
+
+TEST_F(AtStart, AWriterThatMayBeRunningGetsTimeToShowIt) {
+  add(written_here("a", 10), Coverage::kLacks);
+  EXPECT_LE(missing().at(0).warn_from, kNoticed);
+  all_[0].timeline.head.writer_id = "a process";
+  EXPECT_EQ(missing().at(0).warn_from, kNoticed + absl::Seconds(40));
+  all_[0].timeline.head.time -= absl::Hours(1);
+  EXPECT_LE(missing().at(0).warn_from, kNoticed);
 }
 
 }  // namespace
