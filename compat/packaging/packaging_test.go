@@ -110,7 +110,7 @@ func use(t *testing.T, m *machine, do func()) {
 	}
 }
 
-// remove takes the package away, keeps the data until it is purged, and then too if that was asked for.
+// remove takes the package away, and keeps the data unless the administrator has asked a purge to delete it.
 func remove(t *testing.T, m *machine, again string) {
 	t.Helper()
 	m.run("apt-get", "remove", "--yes", "keelson")
@@ -121,13 +121,14 @@ func remove(t *testing.T, m *machine, again string) {
 	if !m.has(data) || !m.has(settings) {
 		t.Fatal("removed with the package: the data or its settings")
 	}
-	refuse := "echo keelson keelson/remove_data boolean false | debconf-set-selections"
-	m.run("sh", "-c", refuse)
+	// What an installation of 0.6.0 leaves if nobody is asked.
+	m.run("sh", "-c", `printf 'keelson keelson/remove_data %s\n' 'boolean true' 'seen false' | debconf-set-selections`)
 	m.run("apt-get", "purge", "--yes", "keelson")
 	if !m.has(data) || m.has(settings) {
-		t.Error("purged against the administrator's word: the data; or not purged: the settings")
+		t.Error("purged without the administrator's word: the data; or not purged: the settings")
 	}
 	m.install(again)
+	m.run("sh", "-c", "echo keelson keelson/remove_data boolean true | debconf-set-selections")
 	m.run("apt-get", "purge", "--yes", "keelson")
 	for _, name := range []string{"/var/lib/keelson", settings, "/usr/share/doc/keelson", "/etc/systemd/system/multi-user.target.wants/keelson.service"} {
 		if m.has(name) {
