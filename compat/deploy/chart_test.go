@@ -11,6 +11,9 @@ import (
 	"keelson/compat/harness"
 )
 
+// withoutTLS is the least that the chart needs.
+const withoutTLS = "tls.client.allowAnyPod=true,tls.peer.allowAnyPod=true"
+
 func valueSets(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.yaml")
@@ -75,9 +78,42 @@ func TestRejectedValues(t *testing.T) {
 	}
 }
 
+// Without values, the chart opened both ports to every pod.
+func TestEachPortNeedsCertificatesOrConsent(t *testing.T) {
+	t.Parallel()
+	const client, peer = "tls.client.secretName=a,", "tls.peer.secretName=b,"
+	const postgres = "backend=postgres,postgres.urlSecret=a,"
+	for values, want := range map[string]string{
+		"":     "client peer",
+		client: "peer",
+		peer:   "client",
+		client + peer + "tls.client.clientCertAuth=false": "client",
+		"tls.client.allowAnyPod=true":                     "peer",
+		postgres:                                          "client",
+
+		client + peer:                        "",
+		postgres + client:                    "",
+		withoutTLS:                           "",
+		client + "tls.peer.allowAnyPod=true": "",
+		"tls.certManager.enabled=true,tls.certManager.issuerRef.name=a": "",
+	} {
+		output, err := helm(t, os.DevNull, "template", chart, "--set=replicas=3,"+values)
+		var refused []string
+		for _, port := range []string{"client", "peer"} {
+			if strings.Contains(output, "tls."+port+".allowAnyPod=true") {
+				refused = append(refused, port)
+			}
+		}
+		if got := strings.Join(refused, " "); got != want || (err == nil) != (want == "") {
+			t.Errorf("%s: refused %q, expected %q: %v\n%.500s", values, got, want, err, output)
+		}
+	}
+}
+
 func TestDurationsInDays(t *testing.T) {
 	t.Parallel()
-	output, err := helm(t, os.DevNull, "template", chart, "--set=backup.url=s3://a,backup.retentionAge=30d,backup.schedule=7d")
+	output, err := helm(t, os.DevNull, "template", chart, "--set="+withoutTLS,
+		"--set=backup.url=s3://a,backup.retentionAge=30d,backup.schedule=7d")
 	if err != nil || !strings.Contains(output, "--backup-retention-age=30d") || !strings.Contains(output, "--backup-schedule=7d") {
 		t.Errorf("%v\n%s", err, output)
 	}
@@ -91,7 +127,7 @@ func TestPreStopDelay(t *testing.T) {
 		"--set=preStopDelaySeconds=0":           "",
 		"--kube-version=1.29.9-eks":             "",
 	} {
-		output, err := helm(t, os.DevNull, "template", chart, flag)
+		output, err := helm(t, os.DevNull, "template", chart, "--set="+withoutTLS, flag)
 		if got := regexp.MustCompile(`sleep: .*`).FindString(output); err != nil || got != want {
 			t.Errorf("%s: got %q and %v, expected %q", flag, got, err, want)
 		}
@@ -102,7 +138,7 @@ func TestDisruptionBudgetKeepsQuorum(t *testing.T) {
 	t.Parallel()
 	for replicas, want := range map[string]any{"1": nil, "2": 2, "3": 2, "4": 3, "5": 3} {
 		var got any
-		for _, o := range render(t, chart, "--set=replicas="+replicas) {
+		for _, o := range render(t, chart, "--set="+withoutTLS, "--set=replicas="+replicas) {
 			if o["kind"] == "PodDisruptionBudget" {
 				got = field(o, "spec", "minAvailable")
 			}
@@ -118,7 +154,8 @@ func TestReleaseNames(t *testing.T) {
 	t.Parallel()
 	long, valid, owners := strings.Repeat("a", 52), regexp.MustCompile(`^[a-z][-a-z0-9]{0,61}[a-z0-9]$`), map[string]string{}
 	for _, release := range []string{"keelson", "2024", "tenant.example", long + "1", long + "2"} {
-		for _, o := range render(t, release, chart, "--set=restore.enabled=true,restore.url=s3://a,restore.toRevision=2") {
+		for _, o := range render(t, release, chart, "--set="+withoutTLS,
+			"--set=restore.enabled=true,restore.url=s3://a,restore.toRevision=2") {
 			if owner := owners[nameOf(o)]; !valid.MatchString(nameOf(o)) || owner != "" && owner != release {
 				t.Errorf("release %s has the %s %s, which is invalid or belongs to %q", release, o["kind"], nameOf(o), owner)
 			}
@@ -134,6 +171,8 @@ func TestTwoStoresInOneRelease(t *testing.T) {
 	harness.Must(t, os.CopyFS(filepath.Join(parent, "charts", "keelson"), os.DirFS(chart)))
 	harness.Must(t, os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(`{apiVersion: v2, name: parent, version: 1.0.0,
   dependencies: [{name: keelson, version: "*"}, {name: keelson, version: "*", alias: eventStore}]}`), 0o600))
+	const open = "{tls: {client: {allowAnyPod: true}, peer: {allowAnyPod: true}}}"
+	harness.Must(t, os.WriteFile(filepath.Join(parent, "values.yaml"), []byte("keelson: "+open+"\neventStore: "+open), 0o600))
 	objects := render(t, "tenant", parent)
 	var selected []string
 	for _, service := range objects {
@@ -169,10 +208,10 @@ func TestChart(t *testing.T) {
 // testNeighbour checks that an upgrade does not mistake another release in the namespace for its own.
 func testNeighbour(r *release) {
 	if output, err := helm(r.t, r.kubeconfig, "install", "zone", chart, "--namespace="+r.namespace, "--set=replicas=5",
-		"--disable-openapi-validation"); err != nil {
+		"--set="+withoutTLS, "--disable-openapi-validation"); err != nil {
 		r.t.Fatalf("%v\n%s", err, output)
 	}
-	r.helm("install")
+	r.helm("install", withoutTLS)
 	r.helm("upgrade", "console.enabled=true")
 }
 

@@ -140,7 +140,7 @@ func (n *nativeRelease) checkPorts() {
 	if !strings.Contains(metrics, "\nkeelson_backup_age_seconds ") {
 		t.Error("the metrics port has no backup metrics")
 	}
-	page, err := httpGet(member.localize("http://127.0.0.1:2382/"), nil)
+	page, err := httpGet(member.localize("https://127.0.0.1:2382/"), client)
 	if err != nil || !strings.Contains(page, "<html") {
 		t.Errorf("the console: %v: %.200s", err, page)
 	}

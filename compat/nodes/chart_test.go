@@ -136,7 +136,7 @@ func TestChartOnPostgres(t *testing.T) {
 		url := strings.Replace(harness.MustValue(database.CreateDatabase())(t), "127.0.0.1", netns.Address, 1)
 		harness.Must(t, os.WriteFile("url.txt", []byte(url), 0o600))
 		commands := r.guide("PostgreSQL")
-		r.follow(commands[0], commands[1]+" --values values.yaml", "kubectl rollout status deployment/keelson")
+		r.follow(commands[0], commands[1], "kubectl rollout status deployment/keelson")
 		writer := r.writeThroughService()
 		for range 2 {
 			r.withoutRefusals(writer, "rolling restart", func() {

@@ -3,6 +3,6 @@ fullnameOverride: a-name-that-is-too-long-for-the-labels-of-a-statefulset-or-a-j
 antiAffinity: {mode: none}
 serviceAccount: {create: false}
 tls:
-  client: {secretName: server, clientCertAuth: false}
+  client: {secretName: server, clientCertAuth: false, allowAnyPod: true}
   peer: {secretName: peer}
 backup: {existingClaim: backups, retentionCount: 1000000}

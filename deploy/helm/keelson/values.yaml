@@ -29,6 +29,7 @@ native:
 
 postgres:
   # Secret with the database's URL, such as postgres://keelson:PASSWORD@db.example.com/keelson.
+  # The connection needs TLS, unless the URL has sslmode=disable.
   urlSecret: ""
   urlKey: url
   schema: keelson
@@ -45,15 +46,20 @@ mysql:
   caSecret: ""
   clientCertSecret: ""
 
+# The chart requires certificates on both ports, unless allowAnyPod says otherwise.
 # Each Secret holds tls.crt, tls.key and ca.crt. Renewed certificates are used without a restart.
 tls:
   client:
     secretName: ""
     # Require client certificates that ca.crt signed. If false, the Secret needs no ca.crt.
     clientCertAuth: true
+    # Do without client certificates. Until authentication is enabled, any pod can read and change all data.
+    allowAnyPod: false
   peer:
     # Native backend only. It cannot be added or removed after the installation.
     secretName: ""
+    # Do without peer TLS. Any pod can then act as a member, which authentication does not prevent.
+    allowAnyPod: false
   # Have cert-manager issue the server's, the peers' and one client's certificate instead.
   certManager:
     enabled: false
@@ -66,7 +72,7 @@ encryption:
   # Secret with an EncryptionConfiguration. Changes to it are used without a restart.
   secretName: ""
   key: encryption.yaml
-  prefix: /registry  # kube-apiserver's --etcd-prefix
+  prefix: ""  # the server's --encryption-prefix; default: that flag's
 
 # Set url or existingClaim to enable backups.
 backup:
@@ -94,6 +100,7 @@ restore:
   extraArgs: []  # further flags of `keelson restore`, such as --timeline=NAME and --bump-revision=N
 
 # The read-only web console, on the pod's loopback address: use `kubectl port-forward POD 2382`.
+# It demands the same certificates as the client port.
 console:
   enabled: false
 

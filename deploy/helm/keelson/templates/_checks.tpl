@@ -36,6 +36,21 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Every pod of the cluster can reach both ports. */}}
+{{- define "keelson.checkAccess" -}}
+{{- $tls := .Values.tls -}}
+{{- $open := list -}}
+{{- if not (or (include "keelson.verifiesClients" .) $tls.client.allowAnyPod) -}}
+  {{- $open = append $open "without client certificates, any pod can read and change all data: set tls.certManager or tls.client.secretName with tls.client.clientCertAuth, or accept that with tls.client.allowAnyPod=true" -}}
+{{- end -}}
+{{- if and (eq .Values.backend "native") (not (or (include "keelson.peerSecret" .) $tls.peer.allowAnyPod)) -}}
+  {{- $open = append $open "without peer TLS, any pod can act as a member: set tls.certManager or tls.peer.secretName, or accept that with tls.peer.allowAnyPod=true. A release that was installed without peer TLS can only accept it" -}}
+{{- end -}}
+{{- if $open -}}
+  {{- fail (join "\n" $open) -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "keelson.checkBackup" -}}
 {{- $backup := .Values.backup -}}
 {{- $restore := .Values.restore -}}

@@ -52,6 +52,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
+{{/* Not empty if the client port demands certificates. */}}
+{{- define "keelson.verifiesClients" -}}
+{{- if and (include "keelson.serverSecret" .) .Values.tls.client.clientCertAuth }}true{{ end -}}
+{{- end -}}
+
+{{- define "keelson.consoleURL" -}}
+{{- if include "keelson.verifiesClients" . }}https{{ else }}http{{ end }}://127.0.0.1:2382
+{{- end -}}
+
 {{- define "keelson.clientScheme" -}}
 {{- if include "keelson.serverSecret" . }}https{{ else }}http{{ end -}}
 {{- end -}}

@@ -185,6 +185,8 @@ storageClassName: {{ quote . }}
 {{- end }}
 {{- if .Values.encryption.secretName }}
 - --encryption-config=/etc/keelson/encryption/{{ .Values.encryption.key }}
-- {{ printf "--encryption-prefix=%s" .Values.encryption.prefix | quote }}
+{{- with .Values.encryption.prefix }}
+- {{ printf "--encryption-prefix=%s" . | quote }}
+{{- end }}
 {{- end }}
 {{- end -}}

@@ -60,7 +60,7 @@ That check replaces the one of the source address, which DNS fails for a while a
 - --backup-retention-age={{ $.Values.backup.retentionAge }}
 {{- end }}
 {{- if .Values.console.enabled }}
-- --listen-console-urls=http://127.0.0.1:2382
+- --listen-console-urls={{ include "keelson.consoleURL" . }}
 {{- end }}
 {{- end -}}
 

@@ -2,6 +2,7 @@
 {{- include "keelson.checkBackup" . }}
 {{- include "keelson.checkExtraFlags" . }}
 {{- include "keelson.checkUpgrade" . }}
+{{- include "keelson.checkAccess" . }}
 {{- /* Members read their bootstrap settings here, and the next upgrade reads what is installed. */ -}}
 apiVersion: v1
 kind: ConfigMap

@@ -1,0 +1,1 @@
+tls: {client: {allowAnyPod: true}, peer: {allowAnyPod: true}}
