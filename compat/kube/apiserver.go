@@ -18,7 +18,6 @@ import (
 )
 
 const (
-	token    = "test-token"
 	eventTTL = 15 * time.Second
 
 	readyTimeout = 5 * time.Minute
@@ -71,7 +70,7 @@ func (a *apiServer) writeFiles() error {
 	files := map[string][]byte{
 		"sa.key":     pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}),
 		"sa.pub":     pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}),
-		"tokens.csv": []byte(token + `,admin,admin,"system:masters"` + "\n"),
+		"tokens.csv": []byte(Token + `,admin,admin,"system:masters"` + "\n"),
 	}
 	for name, content := range files {
 		if err := os.WriteFile(a.path(name), content, 0o600); err != nil {

@@ -69,7 +69,7 @@ func (c *client) request(ctx context.Context, method, path, kind string, body []
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Authorization", "Bearer "+token)
+	request.Header.Set("Authorization", "Bearer "+Token)
 	if kind != "" {
 		request.Header.Set("Content-Type", kind)
 	}

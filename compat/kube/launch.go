@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,8 +13,9 @@ import (
 	"keelson/compat/harness"
 )
 
-// Token is the bearer token of the only user of an APIServer, who may do everything.
-const Token = token
+// Token is the bearer token of the only user of an APIServer, who may do everything. It is new in each
+// process, because other local users can reach the port, and the store may have the Secrets of a real cluster.
+var Token = rand.Text()
 
 // APIServer is a running kube-apiserver for the tests of other packages. No other component of a cluster runs.
 type APIServer struct {
@@ -90,7 +92,7 @@ clusters: [{name: test, cluster: {server: %q, insecure-skip-tls-verify: true}}]
 users: [{name: test, user: {token: %s}}]
 contexts: [{name: test, context: {cluster: test, user: test}}]
 current-context: test
-`, a.URL(), token)
+`, a.URL(), Token)
 	path := a.server.path("kubeconfig")
 	return path, os.WriteFile(path, []byte(text), 0o600)
 }

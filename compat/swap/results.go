@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"os"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -113,30 +112,6 @@ func (e *experiment) summarize(rounds [][]sample) results {
 			Database: seen.database, FaultRules: s.rules})
 	}
 	return r
-}
-
-// People share the results.
-var password = regexp.MustCompile(`(://[^/:@\s]*:)[^@\s]*(@)|((?i:password)=)[^&\s]*`)
-
-func withoutPasswords(words []string) (clean []string) {
-	for _, word := range words {
-		clean = append(clean, password.ReplaceAllString(word, "${1}${3}xxxxx${2}"))
-	}
-	return clean
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:=,@+-]+$`)
-
-// commandLine can be pasted into a shell.
-func commandLine(arguments []string) string {
-	line := "./dev swap"
-	for _, word := range withoutPasswords(arguments) {
-		if !plainWord.MatchString(word) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		line += " " + word
-	}
-	return line
 }
 
 // rowsOf takes a sample for each round and store. Of requests and phases, rows that are 0 everywhere are left out.

@@ -66,9 +66,17 @@ func TestARequestThatSomeRoundsLack(t *testing.T) {
 	}
 }
 
+// The workload's arguments, a password with @, and one in the word after its flag stayed in the results.
 func TestTheCommandLineHasNoPasswords(t *testing.T) {
-	got := commandLine([]string{"postgres --backend-url=postgres://me:secret@db/k?password=secret&a=b", "--", "echo", "it's", "http://a:1/b"})
-	if want := `./dev swap 'postgres --backend-url=postgres://me:xxxxx@db/k?password=xxxxx&a=b' -- echo 'it'\''s' http://a:1/b`; got != want {
-		t.Errorf("got %s", got)
+	for want, arguments := range map[string][]string{
+		`'postgres --backend-url=postgres://me:xxxxx@db/k?password=xxxxx&a=b'`: {"postgres --backend-url=postgres://me:h@s/h@db/k?password=hush&a=b"},
+		`'./store --password xxxxx --user=xxxxx --token=xxxxx -v'`:             {"./store --password hush --user=root:hush --token=hush -v"},
+		`-apiserver --token xxxxx`:                                             {"-apiserver", "--token", "hush"},
+		`native -- load ...`:                                                   {"native", "--", "KEY=hush", "load", "-p", "hush"},
+		`'it'\''s' http://a:1/b -- ./run`:                                      {"it's", "http://a:1/b", "--", "./run"},
+	} {
+		if got := commandLine(arguments); got != "./dev swap "+want {
+			t.Errorf("got %s, expected %s", got, want)
+		}
 	}
 }
