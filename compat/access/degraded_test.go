@@ -25,25 +25,35 @@ const (
 	smallDisk = 80 << 20 // one WAL segment, and no second one
 )
 
+// etcdctlAs returns the output of a command that logs in and must succeed.
+func etcdctlAs(t *testing.T, url, user string, arguments ...string) string {
+	t.Helper()
+	etcdctl := harness.MustValue(harness.Tool("etcdctl"))(t)
+	flags := []string{"--endpoints=" + url, "--dial-timeout=30s", "--command-timeout=30s", "--user=" + user + ":" + passwordOf(user)}
+	out, err := exec.Command(etcdctl, append(flags, arguments...)...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("etcdctl %s: %v: %s", arguments, err, out)
+	}
+	return string(out)
+}
+
 // expectOperatorAccess runs the commands that the manual prescribes for a member in trouble, each with a new login.
 // It returns the output of `endpoint status`.
 func expectOperatorAccess(t *testing.T, url string) string {
 	t.Helper()
-	etcdctl := harness.MustValue(harness.Tool("etcdctl"))(t)
-	run := func(user string, arguments ...string) string {
-		t.Helper()
-		flags := []string{"--endpoints=" + url, "--dial-timeout=30s", "--command-timeout=30s", "--user=" + user + ":" + passwordOf(user)}
-		out, err := exec.Command(etcdctl, append(flags, arguments...)...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("etcdctl %s: %v: %s", arguments, err, out)
-		}
-		return string(out)
-	}
-	run("root", "snapshot", "save", filepath.Join(t.TempDir(), "snapshot"))
-	expectText(t, run("reader", "get", "--consistency=s", "/app/key"), "/app/key\nv\n")
+	etcdctlAs(t, url, "root", "snapshot", "save", filepath.Join(t.TempDir(), "snapshot"))
+	expectText(t, etcdctlAs(t, url, "reader", "get", "--consistency=s", "/app/key"), "/app/key\nv\n")
 	reader := dial(t, url, nil).login("reader")
 	reader.expect(denied, getSecret+" serializable:true", "Maintenance.Snapshot")
-	return run("root", "endpoint", "status")
+	return etcdctlAs(t, url, "root", "endpoint", "status")
+}
+
+// expectOnlyStatus checks a new login that no leader can confirm. It used to read keys and save a snapshot, with a
+// password that the other members might have changed.
+func expectOnlyStatus(t *testing.T, url string) {
+	t.Helper()
+	expectText(t, etcdctlAs(t, url, "root", "endpoint", "status"), "no leader")
+	dial(t, url, nil).login("root").expect(noLeader, getLocal, "Maintenance.Snapshot", "Maintenance.Defragment")
 }
 
 // fillDisk writes until not even the smallest entry fits on the server's disk. The writes go to `admin`. They are
@@ -125,7 +135,7 @@ func TestLoginOnALearner(t *testing.T) {
 
 		voter.Kill()
 		awaitRestrictedLogin(t, standby)
-		expectText(t, expectOperatorAccess(t, standby.ClientURL), "no leader")
+		expectOnlyStatus(t, standby.ClientURL)
 	})
 }
 
@@ -150,7 +160,8 @@ func TestLoginOnAPartitionedMember(t *testing.T) {
 		members := harness.StartCluster(t, options, 3, func(_ int, member *harness.Server) error { return network.Connect(member) })
 		healthy, cutOff := dial(t, members[0].ClientURL, nil), dial(t, members[2].ClientURL, nil)
 		healthy.run(setup...)
-		cutOff.login("root").run(getKey)
+		earlier := cutOff.login("reader")
+		earlier.run(getKey)
 		for _, other := range members[:2] {
 			network.Hold(other, members[2])
 			network.Hold(members[2], other)
@@ -158,10 +169,12 @@ func TestLoginOnAPartitionedMember(t *testing.T) {
 		healthy.login("root").run(`Auth.UserChangePassword name:"root" password:"new"`)
 		awaitRestrictedLogin(t, members[2])
 
-		expectText(t, expectOperatorAccess(t, members[2].ClientURL), "no leader")
+		expectOnlyStatus(t, members[2].ClientURL)
 		cutOff.expect(noLeader, loginCommand("root", "new")) // so that its client tries another member
 		stale := cutOff.login("root")
-		stale.run(getLocal, `KV.RangeStream key:"/app/key" serializable:true`, "Maintenance.HashKV", "Cluster.MemberList")
+		stale.run("Maintenance.Status", "Cluster.MemberList")
+		stale.expect(noLeader, `KV.RangeStream key:"/app/key" serializable:true`, "Maintenance.HashKV")
+		earlier.run(getLocal) // as in etcd
 		stale.expect(noLeader, getKey, putKey, watchKey, resetPassword("root"), "Lease.LeaseKeepAlive ID:1", "Auth.AuthDisable",
 			`KV.RangeStream key:"/app/key"`, `Election.Observe name:"/app/election"`)
 		healthy.withToken(stale.token).expect(invalidToken, getLocal, "Auth.UserList")
@@ -178,7 +191,7 @@ func TestLoginOnAPartitionedMember(t *testing.T) {
 		}
 
 		network.Heal()
-		stale.await(invalidToken, getLocal)
+		stale.await(invalidToken, "Maintenance.Status")
 		cutOff.await(loginFailed, loginCommand("root", passwordOf("root")))
 	})
 }
@@ -209,10 +222,10 @@ func TestLoginWhileTheDatabaseFails(t *testing.T) {
 		proxy.Refuse(true)
 		proxy.Cut()
 		awaitRestrictedLogin(t, server)
-		expectText(t, expectOperatorAccess(t, server.ClientURL), "no leader")
+		expectOnlyStatus(t, server.ClientURL)
 		restricted := c.login("reader")
 		restricted.expect(noLeader, getKey, watchKey)
-		restricted.run(getLocal)
+		restricted.run("Maintenance.Status")
 
 		// The token worked again in the next outage.
 		proxy.Refuse(false)
@@ -222,7 +235,7 @@ func TestLoginWhileTheDatabaseFails(t *testing.T) {
 		proxy.Refuse(true)
 		proxy.Cut()
 		awaitRestrictedLogin(t, server)
-		restricted.expect(invalidToken, getLocal)
+		restricted.expect(invalidToken, "Maintenance.Status")
 	})
 }
 

@@ -103,7 +103,7 @@ void Authenticator::stop() {
   passwords_.stop();
 }
 
-Error Authenticator::find_token(std::string_view token, bool local_read, Identity& out) {
+Error Authenticator::find_token(std::string_view token, bool status_only, Identity& out) {
   // The revision is read first: a change that revokes the token meanwhile also outdates it.
   const uint64_t revision = store_->auth_revision();
   if (provider_ && provider_->find(token, revision, out)) return Error::kNone;
@@ -113,7 +113,7 @@ Error Authenticator::find_token(std::string_view token, bool local_read, Identit
     // The client logs in again, and its password is then checked against the cluster's state.
     if (grant->outage != ended_outages_ || store_->status().leader != MemberId())
       return Error::kInvalidAuthToken;
-    if (!local_read) return Error::kNoLeader;
+    if (!status_only) return Error::kNoLeader;
   }
   out.user = std::move(grant->user);
   out.auth_revision = revision;
@@ -129,7 +129,7 @@ Identity Authenticator::identify(const Credentials& credentials, Requirement req
     if (identity.ahead || !store_->auth_required()) return identity;
   }
   if (credentials.token) {
-    identity.error = find_token(token, credentials.local_read, identity);
+    identity.error = find_token(token, credentials.status_only, identity);
     if (identity.error != Error::kNone) return identity;
   } else if (options_.client_cert_auth && !credentials.common_name.empty()) {
     identity.user = credentials.common_name;

@@ -77,7 +77,7 @@ class Authenticator {
 
   // The reply's body is that of an AuthenticateResponse. If the log rejects the login, the token
   // may work only on this member. If there is no leader to confirm the password, it also works only
-  // for Credentials::local_read, and only until there is one.
+  // for Credentials::status_only, and only until there is one.
   void login(PasswordRequest request, base::Done<model::Reply> done);
   void hash(PasswordRequest request, base::Done<HashedPassword> done);
 
@@ -87,7 +87,7 @@ class Authenticator {
 
   absl::Status load_provider();
   void warn_about(const TokenOptions& tokens);
-  model::Error find_token(std::string_view token, bool local_read, Identity& out);
+  model::Error find_token(std::string_view token, bool status_only, Identity& out);
   void catch_up(std::unique_ptr<Lookup> lookup);
   void finish(Lookup& lookup, model::Error barrier_error);
   void queue_login(std::unique_ptr<Login> attempt);

@@ -15,8 +15,8 @@ namespace keelson::auth {
 struct Credentials {
   std::optional<std::string_view> token;  // with or without "Bearer "; takes precedence
   std::string_view common_name;           // of a verified client certificate
-  // The request changes nothing that is replicated, and reads only what this member has now.
-  bool local_read = false;
+  // The request changes nothing, and its response has no key or value, only the member's status.
+  bool status_only = false;
 };
 
 // What credentials must prove while auth is enabled. An invalid token always fails.

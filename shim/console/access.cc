@@ -44,12 +44,24 @@ absl::StatusOr<std::string> admit(const auth::Identity& identity, Trust trust) {
 
 }  // namespace
 
-void Access::check(const base::HttpRequest& request, Trust trust,
+absl::StatusOr<std::string> Access::check_session(std::string_view token, Content content) {
+  KEELSON_ASSIGN_OR_RETURN(const Sessions::Login login,
+                           sessions_.check(*store_.auth_rules(), token));
+  if (login.confirmed || content == Content::kStatus) return login.user;
+  if (store_.status().leader == MemberId() || store_.status().leader_lost) {
+    return absl::UnavailableError(
+        "no leader can confirm your password, so this member shows only its status");
+  }
+  sessions_.log_out(token);
+  return absl::UnauthenticatedError("no leader had confirmed your password; log in again");
+}
+
+void Access::check(const base::HttpRequest& request, Trust trust, Content content,
                    base::Done<absl::StatusOr<std::string>> done) {
   if (!store_.auth_required()) return std::move(done)(admit_without_auth(trust));
   const std::optional<std::string_view> token = token_of(request);
   if (token && token->starts_with(Sessions::kTokenPrefix))
-    return std::move(done)(sessions_.check(*store_.auth_rules(), *token));
+    return std::move(done)(check_session(*token, content));
   const auth::Identity identity =
       authenticator_.identify({token, request.peer.common_name}, auth::Requirement::kRoot);
   if (identity.accepted() || !token) return std::move(done)(admit(identity, trust));
@@ -70,15 +82,14 @@ JsonOrError Access::log_in(const base::HttpRequest& request, const base::Waiter&
   Json body = Json::parse(request.body, nullptr, false);
   if (!body.is_object() || !body["user"].is_string() || !body["password"].is_string())
     return absl::InvalidArgumentError(R"(expected {"user": "...", "password": "..."})");
-  if (store_.status().leader != MemberId()) {
-    // Another member may have just acknowledged a new password. Without a quorum, ours must do.
-    waiter.get<model::Error>(kCatchUpTimeout,
-                             [this](auto done) { store_.read_barrier(std::move(done)); });
-  }
+  // Another member may have acknowledged a new password.
+  const auto catch_up = [this](auto done) { store_.read_barrier(std::move(done)); };
+  const bool confirmed = store_.status().leader != MemberId() &&
+                         waiter.get<model::Error>(kCatchUpTimeout, catch_up) == model::Error::kNone;
   if (!store_.auth_required()) return store_status(model::Error::kAuthNotEnabled);
   const auto user = body["user"].get<std::string>();
-  const absl::StatusOr<std::string> token =
-      sessions_.log_in(*store_.auth_rules(), user, body["password"].get<std::string>());
+  const absl::StatusOr<std::string> token = sessions_.log_in(
+      *store_.auth_rules(), {user, confirmed}, body["password"].get<std::string>());
   if (!token.ok()) {
     KEELSON_LOG(logger_, kWarn, "refused a console login",
                 {"user", user.substr(0, kMaxLoggedUserBytes)},

@@ -17,6 +17,12 @@
 
 namespace keelson::console {
 
+// What a response tells.
+enum class Content {
+  kStatus,  // the condition of the member, without keys or values
+  kData,
+};
+
 // Thread-safe. The constructor's arguments outlive it.
 class Access {
  public:
@@ -26,8 +32,9 @@ class Access {
 
   // Yields the user, who is "" while auth is disabled, or why the request is refused. With auth, a
   // session, one of etcd's tokens or a client certificate must name a user with the root role.
+  // A login that no quorum has confirmed gets only the status.
   // Does not block; `done` may run later on the `auth` thread.
-  void check(const base::HttpRequest& request, Trust trust,
+  void check(const base::HttpRequest& request, Trust trust, Content content,
              base::Done<absl::StatusOr<std::string>> done);
 
   // Takes {"user", "password"} and returns {"token"}. Blocks.
@@ -35,6 +42,8 @@ class Access {
   void log_out(const base::HttpRequest& request);
 
  private:
+  absl::StatusOr<std::string> check_session(std::string_view token, Content content);
+
   model::Store& store_;
   auth::Authenticator& authenticator_;
   base::Logger& logger_;

@@ -60,6 +60,12 @@ std::vector<Route> make_routes(const LatencyHistory& latency, HistoryRoute& hist
           {"/api/doctor", true, report_doctor}};
 }
 
+Content content_of(std::string_view path) {
+  constexpr std::string_view kStatusPaths[] = {"/api/session", "/api/status",     "/api/latency",
+                                               "/api/backups", "/api/encryption", "/api/doctor"};
+  return std::ranges::count(kStatusPaths, path) > 0 ? Content::kStatus : Content::kData;
+}
+
 base::HttpResponse asset_response(std::string_view path) {
   if (path == "/") path = "/index.html";
   const std::span<const Asset> all = assets();
@@ -160,7 +166,7 @@ class Router final : public Console {
       access_.log_out(request);
       return respond(json_response(Json::object()));
     }
-    access_.check(request, trust,
+    access_.check(request, trust, content_of(request.path),
                   [this, path = request.path, query = request.query,
                    respond = std::move(respond)](const absl::StatusOr<std::string>& user) {
                     if (path == "/api/session") return respond(describe_session(user));

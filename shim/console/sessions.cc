@@ -27,9 +27,9 @@ absl::Status root_role_required() {
   return absl::PermissionDeniedError("the console requires a user with the root role");
 }
 
-absl::StatusOr<std::string> Sessions::log_in(const model::AuthRules& rules, const std::string& user,
+absl::StatusOr<std::string> Sessions::log_in(const model::AuthRules& rules, const Login& login,
                                              std::string_view password) {
-  const std::optional<model::UserInfo> info = rules.find_user(user);
+  const std::optional<model::UserInfo> info = rules.find_user(login.user);
   if (!info || info->no_password || !auth::password_matches(password, info->password_hash))
     return absl::UnauthenticatedError("invalid user name or password");
   if (!has_root_role(*info)) return root_role_required();
@@ -39,18 +39,19 @@ absl::StatusOr<std::string> Sessions::log_in(const model::AuthRules& rules, cons
   std::string token = std::string(kTokenPrefix) + base::hex_bytes({random.data(), random.size()});
   base::Lock lock(mutex_);
   if (sessions_.size() == kMaxSessions) sessions_.pop_front();
-  sessions_.push_back({token, user, info->password_hash, clock_.now() + kLifetime});
+  sessions_.push_back({token, login, info->password_hash, clock_.now() + kLifetime});
   return token;
 }
 
-absl::StatusOr<std::string> Sessions::check(const model::AuthRules& rules, std::string_view token) {
+absl::StatusOr<Sessions::Login> Sessions::check(const model::AuthRules& rules,
+                                                std::string_view token) {
   base::Lock lock(mutex_);
   for (const Session& session : sessions_) {
     if (!same_token(session.token, token) || session.expires <= clock_.now()) continue;
-    const std::optional<model::UserInfo> info = rules.find_user(session.user);
+    const std::optional<model::UserInfo> info = rules.find_user(session.login.user);
     if (!info || info->password_hash != session.password_hash) break;
     if (!has_root_role(*info)) return root_role_required();
-    return session.user;
+    return session.login;
   }
   return absl::UnauthenticatedError("the session has ended; log in again");
 }

@@ -1,5 +1,5 @@
 // Logins to the console. Unlike etcd's tokens, a session permits nothing on the client API, and
-// this member creates it alone, so operators can log in while the cluster has no leader.
+// this member creates it alone, so operators can see its status while the cluster has no leader.
 #pragma once
 
 #include <chrono>
@@ -24,16 +24,24 @@ class Sessions {
 
   explicit Sessions(const base::Clock& clock) : clock_(clock) {}
 
+  struct Login {
+    std::string user;
+    // The rules were up to date. Otherwise the cluster may have changed the password already.
+    bool confirmed = false;
+  };
+
   // Returns a new token. Runs bcrypt, so never call it on an I/O thread.
-  absl::StatusOr<std::string> log_in(const model::AuthRules& rules, const std::string& user,
+  absl::StatusOr<std::string> log_in(const model::AuthRules& rules, const Login& login,
                                      std::string_view password);
-  // Returns the token's user, who must still have the same password and the root role.
-  absl::StatusOr<std::string> check(const model::AuthRules& rules, std::string_view token);
+  // Returns the token's login, whose user must still have the same password and the root role.
+  absl::StatusOr<Login> check(const model::AuthRules& rules, std::string_view token);
   void log_out(std::string_view token);
 
  private:
   struct Session {
-    std::string token, user, password_hash;
+    std::string token;
+    Login login;
+    std::string password_hash;
     base::MonotonicTime expires;
   };
 

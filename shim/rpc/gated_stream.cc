@@ -45,13 +45,11 @@ class GatedStream final : public transport::StreamHandler {
       return state_->handler->on_message(std::move(message));
     }
     const size_t bytes = sizeof(std::string) + message.size();
-    const bool local_read = gate_.is_local_read(message);
     state_->held.push_back(std::move(message));
     state_->held_bytes += bytes;
     lock.unlock();
     if (waiting) return;
-    gate_.resolve(call_, bytes, local_read,
-                  [state = state_](const auth::Identity&) { state->release(); });
+    gate_.resolve(call_, bytes, [state = state_](const auth::Identity&) { state->release(); });
   }
   void on_half_close() override {
     base::Lock lock(state_->mutex);

@@ -31,7 +31,7 @@ class RangeStream final : public CursorSender {
     if (Error error = check_stream(request_); error != Error::kNone) return fail(*call_, error);
     // Who asks for a leader is not given what a member without one remembers: it waits.
     if (lacks_leader()) request_.serializable = false;
-    identity_ = identify_reader();
+    identity_ = identify(context_, *call_, auth::Requirement::kUser);
     if (identity_.error != Error::kNone) return fail(*call_, identity_.error);
     caller_ = identity_.caller(&call_->peer());
     request_.caller = &caller_;
@@ -43,13 +43,6 @@ class RangeStream final : public CursorSender {
   }
 
  private:
-  auth::Identity identify_reader() const {
-    if (context_.authenticator == nullptr) return identify(context_, *call_);
-    auth::Credentials credentials = credentials_of(*call_);
-    credentials.local_read = request_.serializable;
-    return context_.authenticator->identify(credentials, auth::Requirement::kUser);
-  }
-
   bool lacks_leader() const {
     return call_->header("hasleader") == "true" && context_.store.status().leader == MemberId();
   }

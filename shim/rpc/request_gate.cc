@@ -92,7 +92,14 @@ model::Error RequestGate::admit(const transport::Call& call, std::string_view me
 }
 
 bool RequestGate::serves_inspection(std::string_view message) const {
-  return is_local_read(message) || path_ == "/etcdserverpb.Auth/Authenticate" ||
+  static constexpr std::string_view kPaths[] = {
+      "/etcdserverpb.Maintenance/Snapshot", "/etcdserverpb.Maintenance/Hash",
+      "/etcdserverpb.Maintenance/HashKV",   "/etcdserverpb.Maintenance/Defragment",
+      "/keelson.Encryption/Verify",         "/keelson.Diagnostics/Inspect",
+      "/etcdserverpb.Auth/Authenticate"};
+  if (path_ == "/etcdserverpb.KV/Range" || path_ == "/etcdserverpb.KV/RangeStream")
+    return is_serializable(message);
+  return reports_status() || std::ranges::find(kPaths, path_) != std::end(kPaths) ||
          path_.starts_with("/grpc.health.v1.Health/");
 }
 
@@ -113,20 +120,14 @@ bool RequestGate::needs_identity(std::string_view message) const {
   return !decode(message, request) || request.kind == WatchRequest::Kind::kCreate;
 }
 
-// No Watch: it is checked only once, and would go on after the member has caught up.
-bool RequestGate::is_local_read(std::string_view message) const {
+bool RequestGate::reports_status() const {
   static constexpr std::string_view kPaths[] = {
-      "/etcdserverpb.Maintenance/Status",     "/etcdserverpb.Maintenance/Snapshot",
-      "/etcdserverpb.Maintenance/Hash",       "/etcdserverpb.Maintenance/HashKV",
-      "/etcdserverpb.Maintenance/Defragment", "/etcdserverpb.Cluster/MemberList",
-      "/keelson.Encryption/Status",           "/keelson.Encryption/Verify",
-      "/keelson.Diagnostics/Inspect",         "/keelson.Diagnostics/Doctor"};
-  if (path_ == "/etcdserverpb.KV/Range" || path_ == "/etcdserverpb.KV/RangeStream")
-    return is_serializable(message);
+      "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Cluster/MemberList",
+      "/keelson.Encryption/Status", "/keelson.Diagnostics/Doctor"};
   return std::ranges::find(kPaths, path_) != std::end(kPaths);
 }
 
-void RequestGate::resolve(const transport::CallPtr& call, size_t bytes, bool local_read,
+void RequestGate::resolve(const transport::CallPtr& call, size_t bytes,
                           absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const {
   auto decide = [call, rule = access_,
                  proceed = std::move(proceed)](const auth::Identity& identity) mutable {
@@ -139,7 +140,7 @@ void RequestGate::resolve(const transport::CallPtr& call, size_t bytes, bool loc
   };
   if (context_.authenticator == nullptr) return decide(identify(*call));
   auth::Credentials credentials = credentials_of(*call);
-  credentials.local_read = local_read;
+  credentials.status_only = reports_status();
   context_.authenticator->resolve(credentials, requirement_of(access_), bytes, std::move(decide),
                                   must_confirm(*call));
 }

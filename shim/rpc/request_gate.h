@@ -36,16 +36,16 @@ class RequestGate {
   auth::Identity identify(const transport::Call& call) const;
   // False for the progress and cancel requests of a watch, which outlives its token.
   bool needs_identity(std::string_view message) const;
-  // See auth::Credentials::local_read.
-  bool is_local_read(std::string_view message) const;
   // Ends the call if the rule rejects it; otherwise calls `proceed`, possibly on another thread.
   // `bytes` is the memory that `proceed` holds.
-  void resolve(const transport::CallPtr& call, size_t bytes, bool local_read,
+  void resolve(const transport::CallPtr& call, size_t bytes,
                absl::AnyInvocable<void(const auth::Identity&) &&> proceed) const;
 
  private:
   bool serves_inspection(std::string_view message) const;
   bool must_confirm(const transport::Call& call) const;
+  // See auth::Credentials::status_only.
+  bool reports_status() const;
 
   // The versions that clients of etcd 3 send. Any other counts as unknown: a client must not be
   // able to make series.

@@ -46,9 +46,8 @@ void add_unary(transport::MethodTable& table, ServiceContext& context, MethodPat
     if (const auth::Identity known = gate.identify(*call); known.accepted()) [[likely]]
       return run(context, std::move(call), std::move(message), known);
     const size_t bytes = message.size();
-    const bool local_read = gate.is_local_read(message);
     gate.resolve(
-        call, bytes, local_read,
+        call, bytes,
         [&context, run, call, held = std::move(message)](const auth::Identity& identity) mutable {
           run(context, std::move(call), std::move(held), identity);
         });

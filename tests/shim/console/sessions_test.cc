@@ -30,7 +30,7 @@ class RootOnly final : public model::AuthRules {
 
 class SessionsTest : public testing::Test {
  protected:
-  std::string log_in() { return sessions.log_in(rules, "root", "password").value(); }
+  std::string log_in() { return sessions.log_in(rules, {"root"}, "password").value(); }
 
   RootOnly rules;
   tests::ManualClock clock;
@@ -40,7 +40,7 @@ class SessionsTest : public testing::Test {
 TEST_F(SessionsTest, Expire) {
   const std::string token = log_in();
   clock.advance(Sessions::kLifetime - std::chrono::seconds(1));
-  EXPECT_EQ(sessions.check(rules, token).value(), "root");
+  EXPECT_EQ(sessions.check(rules, token).value().user, "root");
   clock.advance(std::chrono::seconds(1));
   EXPECT_TRUE(absl::IsUnauthenticated(sessions.check(rules, token).status()));
 }
@@ -54,7 +54,7 @@ TEST_F(SessionsTest, TheOldestMakesRoom) {
 
 TEST_F(SessionsTest, NeedAUserWithAPassword) {
   rules.root = {{"root"}, "", true};
-  EXPECT_TRUE(absl::IsUnauthenticated(sessions.log_in(rules, "root", "").status()));
+  EXPECT_TRUE(absl::IsUnauthenticated(sessions.log_in(rules, {"root"}, "").status()));
 }
 
 }  // namespace
