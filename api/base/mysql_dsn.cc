@@ -134,6 +134,7 @@ absl::Status parse_parameters(std::string_view query, const MysqlTlsFiles& files
   if (out.cert_file.empty() != out.key_file.empty())
     return malformed_dsn("a client certificate and its key must be set together");
   const bool has_files = !out.ca_file.empty() || !out.cert_file.empty();
+  out.url_sets_tls = tls.has_value();
   out.tls = tls.value_or(has_files ? MysqlDsn::Tls::kVerified : MysqlDsn::Tls::kPreferred);
   if (has_files && out.tls < MysqlDsn::Tls::kUnverified)
     return malformed_dsn("with a CA or a certificate, tls must be true or skip-verify");

@@ -28,6 +28,7 @@ struct MysqlDsn {
   std::vector<Server> servers;  // at least one
   std::string database;
   Tls tls = Tls::kPreferred;
+  bool url_sets_tls = false;  // otherwise `tls` is a default
   std::string ca_file, cert_file, key_file;
   bool check_replication = true;  // a server that replicates from another is no primary
   Duration connect_timeout = std::chrono::seconds(5);

@@ -152,12 +152,13 @@ absl::Status Connection::connect() {
   mysql_options(handle_, MYSQL_OPT_LOCAL_INFILE, &off);
   mysql_options(handle_, MYSQL_SET_CHARSET_NAME, "binary");
   set_tls_options(handle_, dsn, local && dsn.tls == Tls::kPreferred ? Tls::kOff : dsn.tls);
+  bool lacks_required_tls = false;
   std::optional<GreetingWatcher> watcher;
   if (!local) {
-    watcher.emplace(handle_, [this] {
+    watcher.emplace(handle_, [this, &lacks_required_tls] {
       // Only if it is to verify the server does the connector refuse before the login.
-      const bool requires_tls = address_.dsn.tls >= Tls::kUnverified;
-      set_tls_options(handle_, address_.dsn, requires_tls ? Tls::kVerified : Tls::kOff);
+      lacks_required_tls = address_.dsn.tls >= Tls::kUnverified;
+      set_tls_options(handle_, address_.dsn, lacks_required_tls ? Tls::kVerified : Tls::kOff);
     });
   }
   if (mysql_real_connect(handle_, local ? nullptr : server.host.c_str(), dsn.user.c_str(),
@@ -166,9 +167,13 @@ absl::Status Connection::connect() {
                          local ? server.host.c_str() : nullptr,
                          CLIENT_MULTI_STATEMENTS | CLIENT_FOUND_ROWS) == nullptr) {
     const unsigned number = mysql_errno(handle_);
+    const char* remedy =
+        lacks_required_tls
+            ? "; enable TLS on the database server, or allow plaintext with tls=false in the URL"
+            : "";
     return sql::error(
         number == kUnknownDatabase ? absl::StatusCode::kNotFound : sql::kConnectionLost,
-        absl::StrCat(mysql_error(handle_), " (error ", number, ")"));
+        absl::StrCat(mysql_error(handle_), " (error ", number, ")", remedy));
   }
   // Unless it verifies the server, the library falls back to plaintext.
   if (dsn.tls >= Tls::kUnverified && mysql_get_ssl_cipher(handle_) == nullptr)

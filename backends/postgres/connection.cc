@@ -91,6 +91,10 @@ absl::Status Connection::lost() const {
   if (absl::StrContains(text, "GSSAPI authentication not supported")) {  // as in the static server
     text += "; this keelson has no Kerberos: use another login method, the package or the image";
   }
+  if (absl::StrContains(text, "server does not support SSL")) {
+    text +=
+        "; enable TLS on the database server, or allow plaintext with sslmode=disable in the URL";
+  }
   if (!last_words_.empty()) text = text.empty() ? last_words_ : last_words_ + "; " + text;
   return {sql::kConnectionLost, text.empty() ? "the connection is broken" : text};
 }

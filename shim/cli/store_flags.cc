@@ -3,6 +3,7 @@
 #include <map>
 
 #include "shim/config/conninfo.h"
+#include "shim/config/database_tls.h"
 #include "shim/config/store_url.h"
 
 namespace keelson::cli {
@@ -28,6 +29,13 @@ absl::Status read_address(base::Backend backend, const Environment& environment,
                                   environment("ETCD_BACKEND_KEY_FILE")};
   KEELSON_ASSIGN_OR_RETURN(store.mysql, base::parse_mysql_dsn(store.place, files));
   return absl::OkStatus();
+}
+
+void require_tls_off_loopback(migrate::Endpoint& store) {
+  if (store.kind == migrate::Kind::kMysql) store.mysql = config::with_tls_off_loopback(store.mysql);
+  if (store.kind != migrate::Kind::kPostgres) return;
+  store.place = config::with_tls_off_loopback(store.place);
+  for (std::string& place : store.places) place = config::with_tls_off_loopback(place);
 }
 
 }  // namespace
@@ -80,6 +88,7 @@ absl::StatusOr<migrate::Endpoint> parse_store_url(const std::string& text, const
     KEELSON_RETURN_IF_ERROR(config::check_schema(flags.text("backend-schema"), url->backend));
   if (out.place.empty()) out.place = url->places.front();
   if (url->places.size() > 1) out.places = url->places;
+  require_tls_off_loopback(out);
   if (url->schema.empty() || flags.is_set("backend-schema")) return out;
   // Like the server, read the store that an earlier release created with this URL.
   if (url->schema_in_options && !is_destination) return out;

@@ -9,6 +9,7 @@
 #include "api/base/status.h"
 #include "api/base/url.h"
 #include "shim/config/conninfo.h"
+#include "shim/config/database_tls.h"
 #include "shim/config/mask.h"
 #include "shim/config/store_url.h"
 #include "shim/config/text.h"
@@ -168,6 +169,7 @@ std::string read_postgres(Config& config, std::vector<Note>& notes) {
   std::string error = add_tls(values, url->kine_place);
   for (std::string& place : url->places) {
     if (error.empty()) error = add_tls(values, place);
+    if (!as_kine) place = with_tls_off_loopback(place);
   }
   if (!error.empty()) return error;
   config.sql.url = as_kine ? url->kine_place : url->places.back();
@@ -188,7 +190,8 @@ std::string read_mysql(Config& config) {
       base::parse_mysql_dsn(url, {values.text("backend-ca-file"), values.text("backend-cert-file"),
                                   values.text("backend-key-file")});
   if (!dsn.ok()) return base::error_text(dsn.status());
-  config.sql.mysql = *std::move(dsn);
+  const bool as_kine = values.is_set("endpoint");
+  config.sql.mysql = as_kine ? *dsn : with_tls_off_loopback(*dsn);
   config.sql.schema = values.text("backend-schema");
   const absl::Status status = check_schema(config.sql.schema, base::Backend::kMysql);
   return status.ok() ? check_connections(values) : base::error_text(status);

@@ -122,6 +122,10 @@ bool is_ip(const std::string& host) {
          inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), address) == 1;
 }
 
+bool is_loopback_host(const std::string& host) {
+  return host == "localhost" || host == "::1" || (is_ip(host) && host.starts_with("127."));
+}
+
 std::string first_routable_ip(const std::vector<Url>& urls) {
   for (const Url& url : urls) {
     const std::string& host = url.host;

@@ -29,6 +29,9 @@ std::string parse_urls(std::string_view text, std::vector<Url>& out);
 // Whether `host` is an IP address of version 4 or 6 (with a zone).
 bool is_ip(const std::string& host);
 
+// Whether `host` is localhost or a loopback address. No name is resolved.
+bool is_loopback_host(const std::string& host);
+
 // The first host that is an IP address other than a loopback or unspecified one, or "".
 std::string first_routable_ip(const std::vector<Url>& urls);
 

@@ -18,8 +18,7 @@ bool is_wildcard(const Url& url) {
 }
 
 bool is_loopback(const Url& url) {
-  return url.host == "localhost" || url.host == "::1" ||
-         (is_ip(url.host) && url.host.starts_with("127."));
+  return is_loopback_host(url.host);
 }
 
 // Whether connections to `url` can arrive at `listener`. Names are not resolved, so a name matches

@@ -34,7 +34,7 @@ TEST(InspectFlags, ASourceIsEnough) {
   EXPECT_EQ(flags.storage_prefix, "/registry");
   EXPECT_FALSE(flags.json);
   ASSERT_EQ(parse_inspect_arguments({}, flags, "postgres://u:secret@h/d"), "");
-  EXPECT_EQ(flags.source.from.place, "postgres://u:secret@h/d");
+  EXPECT_EQ(flags.source.from.place, "postgres://u:secret@h/d?sslmode=require");
 }
 
 TEST(InspectFlags, EveryFlagIsTaken) {

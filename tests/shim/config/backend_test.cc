@@ -7,7 +7,7 @@
 namespace keelson::config {
 namespace {
 
-constexpr const char* kUrl = "postgres://keel:pw@db:5432/k";
+constexpr const char* kUrl = "postgres://keel:pw@localhost:5432/k";
 
 Outcome with_backend(std::vector<std::string> arguments) {
   return run({std::move(arguments), {}, ""});
