@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -247,8 +248,10 @@ func TestWithoutLeader(t *testing.T) {
 	client := harness.Connect(t, members[0])
 	prepareRoutes(t, client)
 	enableAuth(t, client)
+	earlier := v.logIn("root")
 	members[1].Kill()
 	members[2].Kill()
+	// The others may have changed the password, so a new login gets only the status. It used to read values.
 	verify := func() {
 		v.expectAll(401)
 		root := v.logIn("root")
@@ -261,19 +264,27 @@ func TestWithoutLeader(t *testing.T) {
 			}
 			return strings.Contains(fmt.Sprint(now.Problems), "no leader") && len(now.Members) == 3 && connected == 1
 		})
-		if text := get[value](root, "value", "key", "a").Text; text != "the value" {
-			t.Errorf("read %q", text)
-		}
-		if page := get[leases](root, "leases"); len(page.Leases) != 1 || !strings.Contains(page.Error, "no leader") {
-			t.Errorf("leases: %+v", page)
-		}
 		for _, route := range dataRoutes {
-			if route != "lease?id=7" {
+			name, _, _ := strings.Cut(route, "?")
+			if slices.Contains([]string{"status", "latency", "backups", "encryption", "doctor"}, name) {
 				root.expect(200, "GET", "/api/"+route, "")
+			} else {
+				root.expect(503, "GET", "/api/"+route, "")
 			}
 		}
 	}
 	verify()
+	if text := get[value](earlier, "value", "key", "a").Text; text != "the value" {
+		t.Errorf("read %q", text)
+	}
+	if page := get[leases](earlier, "leases"); len(page.Leases) != 1 || !strings.Contains(page.Error, "no leader") {
+		t.Errorf("leases: %+v", page)
+	}
+	for _, route := range dataRoutes {
+		if route != "lease?id=7" {
+			earlier.expect(200, "GET", "/api/"+route, "")
+		}
+	}
 
 	// A member that restarts alone never becomes ready, so the harness cannot start it.
 	arguments := strings.Split(strings.TrimSuffix(string(harness.MustValue(os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", members[0].Pid())))(t)), "\x00"), "\x00")
@@ -318,7 +329,7 @@ func testRemotePlaintext(t *testing.T) {
 }
 
 func startRemote(t *testing.T, files *harness.TLS) (client *clientv3.Client, remote, local visitor) {
-	remote, local = newVisitor(t, freeURL(t, "https", netns.Address)), newVisitor(t, freeURL(t, "http", "127.0.0.1"))
+	remote, local = newVisitor(t, freeURL(t, "https", netns.Address)), newVisitor(t, freeURL(t, "https", "127.0.0.1"))
 	client = harness.Connect(t, harness.Start(t, harness.Options{Kind: harness.Memory, TLS: files,
 		Flags: []string{"--listen-console-urls=" + remote.url + "," + local.url, "--bcrypt-cost=4"}}))
 	prepareRoutes(t, client)
@@ -333,14 +344,17 @@ func testRemoteCertificates(t *testing.T) {
 	}
 	remote.withCertificate(files, "anybody").expectAll(200)
 	remote.withCertificate(files, "anybody").with("Host", "other.example").expect(421, "GET", "/api/status", "")
-	local.expectAll(200)
+	if result, err := local.withCertificate(files, "").try("GET", "/api/status", ""); err == nil {
+		t.Errorf("on loopback without a certificate: %d", result.status)
+	}
+	local.withCertificate(files, "anybody").expectAll(200)
 
 	enableAuth(t, client)
 	remote.withCertificate(files, "anybody").expectAll(403)
 	remote.withCertificate(files, "reader").expectAll(403)
 	remote.withCertificate(files, "admin").expectAll(200)
 	remote.withCertificate(files, "reader").logIn("root").expectAll(200)
-	local.expectAll(401)
+	local.withCertificate(files, "anybody").expectAll(403)
 }
 
 func testRemotePasswords(t *testing.T) {
@@ -349,7 +363,7 @@ func testRemotePasswords(t *testing.T) {
 	remote = remote.withCertificate(files, "root") // which this server does not verify
 	remote.expectAll(403)
 	remote.with("Host", "localhost").expectAll(403)
-	local.expectAll(200)
+	local.withCertificate(files, "").expectAll(200)
 
 	enableAuth(t, client)
 	remote.expectAll(401)

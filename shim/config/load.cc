@@ -9,8 +9,10 @@
 #include "api/base/status.h"
 #include "shim/config/arguments.h"
 #include "shim/config/config.h"
+#include "shim/config/console_access.h"
 #include "shim/config/kine.h"
 #include "shim/config/mask.h"
+#include "shim/config/protections.h"
 #include "shim/config/removed_flags.h"
 #include "shim/config/spelling.h"
 #include "shim/config/text.h"
@@ -37,12 +39,32 @@ const std::string* find_variable(const Sources& sources, std::string_view name) 
   return nullptr;
 }
 
+// The flag whose variable `key` is a misspelling of, or null. Most unknown variables are unrelated,
+// such as those that Kubernetes sets for a Service named etcd.
+const FlagSpec* flag_of_misspelled_variable(std::string_view key) {
+  constexpr std::string_view kPrefix = "ETCD_";
+  if (!key.starts_with(kPrefix)) return nullptr;
+  const FlagSpec* similar = similar_flag(key.substr(kPrefix.size()));
+  const bool has_variable = similar != nullptr && !similar->name.starts_with("yaml:") &&
+                            similar->group != FlagGroup::kKine;
+  return has_variable && env_name(similar->name) != key ? similar : nullptr;
+}
+
+absl::Status check_misspelled_variables(const Sources& sources, const Values& used) {
+  std::vector<WrittenSetting> written;
+  for (const auto& [key, value] : sources.environment) {
+    const FlagSpec* meant = flag_of_misspelled_variable(key);
+    if (meant == nullptr) continue;
+    written.push_back({meant, value, "the variable " + key,
+                       "Did you mean " + env_name(meant->name) + "? Otherwise unset it."});
+  }
+  return check_protections(written, used);
+}
+
 Note unrecognized_variable(const std::string& key, const std::string& value) {
   constexpr char kMessage[] = "unrecognized environment variable";
-  // Most are unrelated, such as those that Kubernetes sets for a Service named etcd.
-  const FlagSpec* similar = similar_flag(key.substr(std::string_view("ETCD_").size()));
-  if (similar == nullptr || similar->name.starts_with("yaml:") ||
-      similar->group == FlagGroup::kKine || env_name(similar->name) == key) {
+  const FlagSpec* similar = flag_of_misspelled_variable(key);
+  if (similar == nullptr) {
     return {LogLevel::kWarn,
             kMessage,
             {{"environment-variable", key + "=" + masked_value(key, value)}}};
@@ -103,24 +125,29 @@ std::string read_environment(const Sources& sources, std::span<const FlagSpec> t
   return error;
 }
 
+std::string advice_beside_file(const FlagSpec& spec) {
+  if (spec.yaml.empty())
+    return "Remove it, or do without --config-file: the file has no key for it.";
+  return "Remove it, and set " + std::string(spec.yaml) + " in the file.";
+}
+
 // Names each flag and variable that the file overrides, but not its value, which may be secret.
-void note_ignored(const Sources& sources, const Values& arguments, Outcome& outcome) {
+absl::Status check_overridden(const Sources& sources, const Values& arguments, Outcome& outcome) {
   const Values& used = outcome.config.values;
+  std::vector<WrittenSetting> written;
   for (const FlagSpec& spec : flag_table()) {
     if (spec.name == "version" || spec.name.starts_with("yaml:")) continue;
-    const auto note = [&](std::string_view kind, std::string name, const std::string& value) {
+    const auto note = [&](std::string_view field, std::string name, const std::string& value) {
       Values wanted;
       const bool same = wanted.set(find_flag(spec.name), value).empty() &&
                         wanted.text(spec.name) == used.text(spec.name);
       if (spec.name == "config-file" && value == arguments.text(spec.name)) return;
-      outcome.notes.push_back(
-          problem(std::string(kind == "flag" ? "flag" : "environment variable") +
-                      " is ignored because a configuration file is used",
-                  {kind, std::move(name)},
-                  same ? "Remove it. The server uses the same value anyway."
-                  : spec.yaml.empty()
-                      ? "Remove it, or do without --config-file: the file has no key for it."
-                      : "Remove it, and set " + std::string(spec.yaml) + " in the file."));
+      const std::string kind = field == "flag" ? "flag" : "environment variable";
+      written.push_back({&spec, value, "beside a configuration file, the " + kind + " " + name,
+                         advice_beside_file(spec)});
+      outcome.notes.push_back(problem(
+          kind + " is ignored because a configuration file is used", {field, std::move(name)},
+          same ? "Remove it. The server uses the same value anyway." : advice_beside_file(spec)));
       outcome.notes.back().may_be_intended = same;
     };
     if (arguments.is_set(spec.name))
@@ -132,6 +159,7 @@ void note_ignored(const Sources& sources, const Values& arguments, Outcome& outc
       if (value != nullptr && !value->empty()) note("environment-variable", key, *value);
     }
   }
+  return check_protections(written, used);
 }
 
 // Replaces the values of the command line with those of the file.
@@ -148,8 +176,7 @@ std::string read_config_file(const Sources& sources, const std::string& path,
        "loaded server configuration, other configuration command line flags and "
        "environment variables will be ignored if provided",
        {{"path", path}}});
-  note_ignored(sources, arguments, outcome);
-  return "";
+  return base::error_text(check_overridden(sources, arguments, outcome));
 }
 
 void note_special_flags(Outcome& outcome) {
@@ -255,6 +282,8 @@ Outcome load_flags(const Sources& sources, std::span<const FlagSpec> table) {
     error = base::error_text(translate_renamed(outcome.config.values, outcome.notes));
   if (error.empty() && path.empty()) error = read_kine_environment(sources, outcome.config.values);
   if (error.empty()) error = translate_kine(outcome.config.values);
+  if (error.empty())
+    error = base::error_text(check_misspelled_variables(sources, outcome.config.values));
   if (!error.empty()) {
     fail(outcome, error);
     return outcome;
@@ -268,6 +297,7 @@ Outcome load_flags(const Sources& sources, std::span<const FlagSpec> table) {
     return outcome;
   }
   error = validate(!path.empty(), outcome.config, outcome.notes);
+  if (error.empty()) error = base::error_text(check_console_urls(outcome.config));
   if (!error.empty()) {
     fail(outcome, error);
   } else {

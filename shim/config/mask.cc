@@ -18,10 +18,10 @@ std::string folded_name(std::string_view name) {
   return out;
 }
 
-// Of a flag, with its dashes, or of a variable. --discovery-user may hold user:password.
+// Of a flag, with its dashes, or of a variable. A user may be given as NAME:PASSWORD.
 bool names_secret(std::string_view name) {
   return name.find("password") != std::string::npos || name.find("secret") != std::string::npos ||
-         name.ends_with("discovery-user");
+         name.ends_with("-user") || name.ends_with("jwt-token");
 }
 
 bool names_database(std::string_view name) {

@@ -14,6 +14,7 @@
 #include "api/base/status.h"
 #include "shim/config/bare_numbers.h"
 #include "shim/config/mask.h"
+#include "shim/config/protections.h"
 #include "shim/config/spelling.h"
 #include "shim/config/text.h"
 #include "shim/config/yaml_text.h"
@@ -160,42 +161,110 @@ KeyKind kind_of_key(std::string_view path) {
   return KeyKind::kUnknown;
 }
 
-std::string unknown_key_advice(const std::string& path, const std::string& key) {
+// The flag that was meant by `key` under `section`, which is "" at the top level. Null if none.
+const FlagSpec* meant_flag(const std::string& section, std::string_view key) {
+  const std::string name(key.substr(std::min(key.find_first_not_of('-'), key.size())));
+  const std::string side = section.starts_with("peer") ? "peer" : "client";
+  const std::string candidates[] = {
+      // Other keys of a TLS section are too similar to this one, which the file lacks.
+      name == "crl-file" ? side + "-crl-file" : "", section.empty() ? "" : section + "." + name,
+      name,
+      section.empty() ? "" : section + "-" + name,  // as in "backup: {url: ...}"
+      side + "-transport-security." + name};
+  for (const std::string& candidate : candidates) {
+    if (const FlagSpec* similar = similar_flag(candidate)) return similar;
+  }
+  return nullptr;
+}
+
+std::string where_key_belongs(const FlagSpec& flag) {
+  if (flag.yaml.empty())
+    return "The file has no key for --" + std::string(flag.name) + "; it only works as a flag.";
+  const size_t dot = flag.yaml.rfind('.');
+  if (dot == std::string_view::npos)
+    return "Did you mean " + std::string(flag.yaml) + ", at the top level?";
+  return "Did you mean " + std::string(flag.yaml.substr(dot + 1)) + ", indented under " +
+         std::string(flag.yaml.substr(0, dot)) + "?";
+}
+
+std::string unknown_key_advice(const std::string& section, const std::string& key) {
   if (key == "<<") return "Merge keys are not supported. Write the settings out.";
   if (key.find_first_of(":=") != std::string::npos)
     return "Write a colon and a space after the key.";
-  const FlagSpec* similar = similar_flag(path);
-  if (similar == nullptr)
-    similar = similar_flag(
-        std::string_view(key).substr(std::min(key.find_first_not_of('-'), key.size())));
-  if (similar == nullptr) return "Remove it, or look up the key in the flag reference.";
-  if (similar->yaml.empty())
-    return "The file has no key for --" + std::string(similar->name) + "; it only works as a flag.";
-  const size_t dot = similar->yaml.rfind('.');
-  if (dot == std::string_view::npos)
-    return "Did you mean " + std::string(similar->yaml) + ", at the top level?";
-  return "Did you mean " + std::string(similar->yaml.substr(dot + 1)) + ", indented under " +
-         std::string(similar->yaml.substr(0, dot)) + "?";
+  const FlagSpec* meant = meant_flag(section, key);
+  return meant ? where_key_belongs(*meant) : "Remove it, or look up the key in the flag reference.";
+}
+
+// Finds what the file says about each flag, wherever it says so: under a misspelled key, at the
+// wrong level, under a key that is repeated, or in a further document.
+class SettingFinder {
+ public:
+  void search(const YAML::Node& map, const std::string& section, int depth = 0) {
+    constexpr int kMaxDepth = 3;  // that of the deepest key in the table
+    // An alias has the position of its anchor, and may repeat it any number of times.
+    if (!map.IsMap() || depth > kMaxDepth || !visited_.emplace(map.Mark().pos, depth).second)
+      return;
+    for (const auto& pair : map) {
+      if (!pair.first.IsScalar() || kind_of(pair.second) == Kind::kNull) continue;
+      const std::string& key = pair.first.Scalar();
+      if (!pair.second.IsMap()) {
+        add(section, pair.first, pair.second);
+      } else if (key == "<<") {
+        search(pair.second, section, depth + 1);
+      } else {
+        search(pair.second, section.empty() ? key : section + "." + key, depth + 1);
+      }
+    }
+  }
+
+  const std::vector<WrittenSetting>& found() const { return found_; }
+
+ private:
+  void add(const std::string& section, const YAML::Node& key, const YAML::Node& value) {
+    // Without a space after its colon, a key includes the value, which may be secret.
+    const std::string name = key.Scalar().substr(0, key.Scalar().find_first_of(":="));
+    const FlagSpec* flag = meant_flag(section, name);
+    if (flag == nullptr) return;
+    // In a file of etcd, "endpoints" is no misspelling of kine's flag.
+    if (flag->group == FlagGroup::kKine && flag->name != name) return;
+    const std::string path = section.empty() ? name : section + "." + name;
+    const bool is_in_place = base::equal_ignoring_case(path, flag->yaml);
+    found_.push_back(
+        {flag, flag_text(*flag, value).value_or(value.Scalar()),
+         absl::StrCat("line ", key.Mark().line + 1, ": the key ", name),
+         is_in_place ? "Write each key and section once, in one YAML document, without merge keys."
+                     : where_key_belongs(*flag)});
+  }
+
+  std::set<std::pair<int, int>> visited_;  // positions and depths
+  std::vector<WrittenSetting> found_;
+};
+
+absl::Status check_ignored_keys(const std::string& yaml, const Values& used) {
+  SettingFinder finder;
+  for (const YAML::Node& document : load_documents(yaml)) finder.search(document, "");
+  return check_protections(finder.found(), used);
 }
 
 // Follows sections of the table only, so what an alias repeats is not walked again and again.
-void note_ignored_keys(const YAML::Node& map, const std::string& prefix, std::vector<Note>& notes) {
+void note_ignored_keys(const YAML::Node& map, const std::string& section,
+                       std::vector<Note>& notes) {
   std::set<std::string> seen;
   for (const auto& pair : map) {
     if (!pair.first.IsScalar()) continue;
     const std::string& key = pair.first.Scalar();
-    const std::string path = prefix + key;
+    const std::string path = section.empty() ? key : section + "." + key;
     const KeyKind kind = key.find('.') == std::string::npos ? kind_of_key(path) : KeyKind::kUnknown;
     if (kind == KeyKind::kUnknown) {
       // Without a space after its colon, a key includes the value, which may be secret.
       const std::string shown = path.substr(0, path.find_first_of(":="));
       notes.push_back(problem("unknown key in the configuration file is ignored", {"key", shown},
-                              unknown_key_advice(path, key)));
+                              unknown_key_advice(section, key)));
     } else if (!seen.insert(absl::AsciiStrToLower(key)).second) {
       notes.push_back(problem("key is repeated in the configuration file", {"key", path},
                               "Only the last one counts. Merge them."));
     } else if (kind == KeyKind::kSection && member(map, key).IsMap()) {
-      note_ignored_keys(member(map, key), path + ".", notes);
+      note_ignored_keys(member(map, key), path, notes);
     }
   }
 }
@@ -239,6 +308,7 @@ absl::Status read_yaml(const std::string& text, Values& values, std::vector<Note
   // The library reports by exceptions; they end here.
   try {
     KEELSON_RETURN_IF_ERROR(read_document(YAML::Load(yaml), values, notes, table));
+    KEELSON_RETURN_IF_ERROR(check_ignored_keys(yaml, values));
   } catch (const YAML::Exception& error) {
     return error_at(error.mark, "invalid YAML (" + error.msg +
                                     "); expected \"key: value\" lines that are indented with "

@@ -99,4 +99,20 @@ bool has_more_documents(const std::string& yaml) {
   }
 }
 
+std::vector<YAML::Node> load_documents(const std::string& yaml) {
+  constexpr int kMaxDocuments = 64;
+  std::istringstream in(yaml);
+  try {
+    // On some invalid texts, the library finds empty documents without end.
+    YAML::Parser parser(in);
+    ContentDetector ignored;
+    for (int count = 0; count < kMaxDocuments; ++count) {
+      if (!parser.HandleNextDocument(ignored)) return YAML::LoadAll(yaml);
+    }
+  } catch (const YAML::Exception&) {
+    // As in etcd, what follows the first document need not be valid.
+  }
+  return {YAML::Load(yaml)};
+}
+
 }  // namespace keelson::config

@@ -1,7 +1,10 @@
 // Finds the parts of a configuration file that yaml-cpp would skip without an error. Pure.
 #pragma once
 
+#include <yaml-cpp/yaml.h>
+
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -14,5 +17,8 @@ absl::StatusOr<std::string> normalize_yaml(std::string text);
 
 // Whether anything but comments and an empty document follows the first document.
 bool has_more_documents(const std::string& yaml);
+
+// All documents, or only the first if a later one is invalid. Throws as YAML::Load() does.
+std::vector<YAML::Node> load_documents(const std::string& yaml);
 
 }  // namespace keelson::config

@@ -7,6 +7,7 @@
 #include "api/kubernetes/keys.h"
 #include "backends/transfer/objects/open.h"
 #include "shim/cli/runtime.h"
+#include "shim/config/console_access.h"
 #include "shim/console/console.h"
 #include "shim/main/network_options.h"
 #include "shim/main/restore_command.h"
@@ -16,26 +17,16 @@ namespace keelson::main {
 
 namespace {
 
-bool is_local(const config::Url& url) {
-  return url.socket_file() || console::is_loopback(url.host);
-}
-
 console::Trust trust_of(const config::Url& url, const config::ClientTls& tls) {
-  if (is_local(url)) return console::Trust::kLoopback;
-  const bool verifies = url.tls() && (tls.client_cert_auth || !tls.trusted_ca_file.empty());
-  return verifies ? console::Trust::kClientCertificate : console::Trust::kNone;
+  if (config::is_local(url)) return console::Trust::kLoopback;
+  return config::demands_certificate(url, tls) ? console::Trust::kClientCertificate
+                                               : console::Trust::kNone;
 }
 
-// Such a listener could take neither a certificate nor a password.
-absl::Status refuse_remote_plaintext(const Startup& startup) {
-  for (const config::Url& url : startup.config.listen_console) {
-    if (url.tls() || is_local(url)) continue;
-    return absl::InvalidArgumentError(
-        "--listen-console-urls " + url.text +
-        " is neither on loopback nor https; bind it to 127.0.0.1 and forward the port, or use "
-        "https with --trusted-ca-file or with auth enabled");
-  }
-  return absl::OkStatus();
+transport::Listen console_listener(const config::Url& url, const config::Config& config) {
+  transport::Listen out = http_listeners({url}).front();
+  out.owner_only = !config::client_port_is_open(config);
+  return out;
 }
 
 console::HostCheck console_hosts(const Startup& startup) {
@@ -101,7 +92,6 @@ absl::Status Console::listen() {
   if (!console_) return absl::OkStatus();
   const Startup& startup = components_.startup;
   const Runtime& runtime = components_.runtime;
-  KEELSON_RETURN_IF_ERROR(refuse_remote_plaintext(startup));
   transport::TlsOptions tls = client_tls(startup.config);
   KEELSON_RETURN_IF_ERROR(base::to_status(
       transport::provide_self_signed(tls, runtime.files, runtime.clock, runtime.logger)));
@@ -116,9 +106,9 @@ absl::Status Console::listen() {
                                     {kNoConsoleMethods, console_->handler(trust), runtime.threads,
                                      runtime.clock, runtime.logger, runtime.metrics});
       }
-      KEELSON_RETURN_IF_ERROR(
-          base::with_context("--listen-console-urls",
-                             base::to_status(server->listen(http_listeners({url}).front(), tls))));
+      KEELSON_RETURN_IF_ERROR(base::with_context(
+          "--listen-console-urls",
+          base::to_status(server->listen(console_listener(url, startup.config), tls))));
     }
     if (server) servers_.push_back(std::move(server));
   }

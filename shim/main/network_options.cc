@@ -149,6 +149,7 @@ std::vector<transport::Listen> client_listeners(const config::Config& config) {
   for (transport::Listen& listen : out) {
     listen.grpc = true;
     listen.http = http.empty();
+    listen.owner_only = config.values.is_set("listen-address");  // as in kine; etcd uses the umask
   }
   out.insert(out.end(), http.begin(), http.end());
   return wildcards_last(std::move(out));

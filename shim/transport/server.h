@@ -57,9 +57,10 @@ struct Listen {
   std::string host;   // IP address or "localhost" or ""
   uint16_t port = 0;  // 0 picks a free one
   bool tls = false;
-  std::string unix_path;  // instead of host and port
-  bool grpc = true;       // serves gRPC
-  bool http = true;       // serves plain HTTP
+  std::string unix_path;    // instead of host and port
+  bool grpc = true;         // serves gRPC
+  bool http = true;         // serves plain HTTP
+  bool owner_only = false;  // the socket's file gets mode 0600, whatever the umask
 };
 
 struct ServerOptions {

@@ -5,6 +5,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -175,7 +176,9 @@ std::string Listener::open_unix(const Listen& listen) {
   fd_ = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd_ < 0) return where + "socket: " + errno_text(errno);
   ::unlink(listen.unix_path.c_str());  // left over by an earlier run, as etcd does
+  // Nobody can connect before listen(), so the umask's mode is never in force.
   if (::bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 ||
+      (listen.owner_only && ::chmod(listen.unix_path.c_str(), S_IRUSR | S_IWUSR) != 0) ||
       ::listen(fd_, kBacklog) != 0) {
     std::string error = where + "bind: " + errno_text(errno);
     close();

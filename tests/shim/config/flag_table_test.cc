@@ -98,6 +98,8 @@ TEST(FlagTable, HasNothingElseButOurOwn) {
                               "io-threads",
                               "quota-config",
                               "quota-metrics-by-rule",
+                              "metrics-name-tenants",
+                              "enable-core-dumps",
                               "fair-scheduling",
                               "force-new-cluster-ignore-peers",
                               "encryption-config",

@@ -24,45 +24,45 @@ std::vector<std::string> problems(const Outcome& outcome) {
   return out;
 }
 
-// --encryption-config and --backup-url were ignored without a word.
+// They were ignored without a word. protections_test.cc has those that stop the start.
 TEST(Warnings, NameEachFlagAndVariableBesideTheFile) {
-  const Outcome outcome = run({{"--encryption-config=/e", "--config-file=/config.yaml", "--name=a",
-                                "--discovery-password=hunter2", "--client-crl-file=/crl"},
-                               {{"ETCD_BACKUP_URL", "/hunter2"},
+  const Outcome outcome = run({{"--wal-dir=/w", "--config-file=/config.yaml", "--name=a",
+                                "--discovery-password=hunter2", "--raft-read-timeout=9s"},
+                               {{"ETCD_DISCOVERY_USER", "u:hunter2"},
                                 {"ETCD_CONFIG_FILE", "/other"},
                                 {"ETCD_DATA_DIR", ""},
                                 {"ETCD_SERVICE_HOST", "x"},
-                                {"KINE_ENDPOINT", "postgres://u:hunter2@h/d"}},
+                                {"KINE_DEBUG", "true"}},
                                "name: a"});
-  EXPECT_EQ(outcome.config.values.text("encryption-config"), "");
+  EXPECT_EQ(outcome.config.values.text("wal-dir"), "");
   using testing::StartsWith;
   EXPECT_THAT(problems(outcome),
               UnorderedElementsAre(
-                  "--encryption-config: flag is ignored because a configuration file is used. "
-                  "Remove it, and set encryption-config in the file.",
+                  "--wal-dir: flag is ignored because a configuration file is used. "
+                  "Remove it, and set wal-dir in the file.",
                   StartsWith("info --name: "), StartsWith("--discovery-password: "),
-                  testing::AllOf(StartsWith("--client-crl-file: "), HasSubstr("no key for it")),
-                  StartsWith("ETCD_BACKUP_URL: environment variable is ignored"),
-                  StartsWith("ETCD_CONFIG_FILE: "), StartsWith("KINE_ENDPOINT: ")));
+                  testing::AllOf(StartsWith("--raft-read-timeout: "), HasSubstr("no key for it")),
+                  StartsWith("ETCD_DISCOVERY_USER: environment variable is ignored"),
+                  StartsWith("ETCD_CONFIG_FILE: "), StartsWith("KINE_DEBUG: ")));
   EXPECT_THAT(problems(outcome), testing::Each(testing::Not(HasSubstr("hunter2"))));
   EXPECT_THAT(problems(run({{}, {{"ETCD_CONFIG_FILE", "/config.yaml"}}, "name: a"})), IsEmpty());
 }
 
 TEST(Warnings, NameWhatTheFileSaysInVain) {
   const std::string cases[][2] = {
-      {"backup_url: /b", "Did you mean backup-url, at the top level?"},
+      {"log_level: info", "Did you mean log-level, at the top level?"},
       {"--data-dir: /d", "Did you mean data-dir,"},
-      {"encrytion-config: /e", "Did you mean encryption-config,"},
+      {"snapsot-count: 5", "Did you mean snapshot-count,"},
       {"cert-file: c", "cert-file, indented under client-transport-security?"},
       {"client-transport-security.cert-file: c", "indented under client-transport-security?"},
       {"peer-transport-security: {certfile: c}", "indented under peer-transport-security?"},
-      {"client-transport-security: {backup-url: /b}", "backup-url, at the top level?"},
-      {"client-crl-file: c", "only works as a flag"},
+      {"client-transport-security: {log-level: info}", "log-level, at the top level?"},
+      {"raft-read-timeout: 9s", "only works as a flag"},
       {"name: a\npassword:hunter2\n", "password: unknown key"},
       {"colour: red", "colour: unknown key"},
       {"socket-options: {reuse-port: true}\nSocket-Options: {}", "key is repeated"},
-      {"name: a\n---\nbackup-url: /b", "only the first YAML document"},
-      {"  name: a\nbackup-url: /b", "only the first YAML document"},
+      {"name: a\n---\nlog-level: info", "only the first YAML document"},
+      {"  name: a\nlog-level: info", "only the first YAML document"},
       {"# name: a", "has no settings"}};
   for (const auto& [text, warning] : cases) {
     EXPECT_THAT(problems(from_file(text)), ElementsAre(HasSubstr(warning))) << text;
@@ -74,8 +74,8 @@ TEST(Warnings, NameWhatTheFileSaysInVain) {
 
 TEST(Warnings, SuggestTheSpellingOfFlagsAndVariables) {
   EXPECT_THAT(run({{"--bakup-url=/b"}, {}, ""}).err, HasSubstr("\nDid you mean --backup-url?\n"));
-  EXPECT_THAT(problems(run({{}, {{"ETCD_BACKUPURL", "/b"}, {"ETCD_PORT", "1"}}, ""})),
-              ElementsAre(HasSubstr("Did you mean ETCD_BACKUP_URL?")));
+  EXPECT_THAT(problems(run({{}, {{"ETCD_LOGLEVEL", "info"}, {"ETCD_PORT", "1"}}, ""})),
+              ElementsAre(HasSubstr("Did you mean ETCD_LOG_LEVEL?")));
 }
 
 TEST(Warnings, CompareAdvertisedUrlsWithListeners) {

@@ -54,7 +54,7 @@ backend: memory
 // that does not stand below client-transport-security leaves the server open.
 TEST(Yaml, UnknownKeysAreNamed) {
   Outcome outcome = from_file(R"(
-client-cert-auth: true
+client-cert-auth: false
 name: n
 peer-transport-security: {Cert-File: a, certfile: b}
 socket-options: ~
