@@ -166,26 +166,32 @@ func TestDeniedWritesUseNoQuota(t *testing.T) {
 	}
 }
 
+// With auth enabled, /metrics named every tenant and namespace to anybody.
 func TestMetricsOfTenants(t *testing.T) {
 	t.Parallel()
 	file := newQuotaFile(t, `{prefix: "/*/{resource}/*/", keys: 200, bytes-per-second: 1Mi}, {prefix: "/*/nodes/", keys: 1}`)
-	for _, byRule := range []bool{false, true} {
-		s := harness.Start(t, file.options(harness.Memory, "--bcrypt-cost=4", fmt.Sprint("--quota-metrics-by-rule=", byRule)))
+	for flag, prefix := range map[string]string{
+		"--metrics=basic":         "rule 1",
+		"--quota-metrics-by-rule": "/*/{resource}/*/",
+		"--metrics-name-tenants":  "/acme/pods/takeover-plan/",
+	} {
+		s := harness.Start(t, file.options(harness.Memory, "--bcrypt-cost=4", flag))
 		c, ctx := harness.Connect(t, s), t.Context()
 		harness.Must(t, errors.Join(errorOf(c.UserAdd(ctx, "root", "password")), errorOf(c.UserGrantRole(ctx, "root", "root"))))
 		for i := range 100 {
-			harness.Must(t, put(t, c, fmt.Sprint("/a/pods/takeover-plan/", i), 100))
+			harness.Must(t, put(t, c, fmt.Sprint("/acme/pods/takeover-plan/", i), 100))
 		}
 		harness.Must(t, s.AwaitLog(`"rules":["/*/nodes/"]`, harness.Timeout))
-		expectOutput(t, s, "inspect", "100 200 1.0 MiB 0 /a/pods/takeover-plan/")
+		expectOutput(t, s, "inspect", "100 200 1.0 MiB 0 /acme/pods/takeover-plan/")
+		awaitMetric(t, s, `keelson_resource_keys{resource="/acme/pods"}`, 100)
 		harness.Must(t, errorOf(c.AuthEnable(ctx)))
-		if byRule {
-			awaitMetric(t, s, quotaSeries("used", "keys", "/*/{resource}/*/"), 100)
-		} else {
-			harness.Must(t, s.AwaitLog("--quota-metrics-by-rule to hide", harness.Timeout))
+		awaitMetric(t, s, quotaSeries("used", "keys", prefix), 100)
+		page := harness.MustValue(s.Metrics())(t)
+		for _, name := range []string{"acme", "takeover-plan"} {
+			if named := strings.Contains(page, name); named != (flag == "--metrics-name-tenants") {
+				t.Errorf("with %s, /metrics names %s: %t", flag, name, named)
+			}
 		}
-		named := strings.Contains(harness.MustValue(s.Metrics())(t), "takeover-plan")
-		harness.Must(t, harness.Expect(named != byRule, "by rule: %t; the namespace is named: %t", byRule, named))
 	}
 }
 

@@ -55,10 +55,20 @@ absl::Status choose_paths(backends::StateReader& state, std::vector<std::string>
   });
 }
 
+// A name that tells nothing about the keys: "pods" for /tenant-a/pods/, and kOther for all that
+// Kubernetes does not define.
+std::string name_without_tenant(std::string_view path) {
+  for (const std::string_view prefix : kubernetes::possible_storage_prefixes(path)) {
+    const std::string standard = "/registry/" + std::string(path.substr(prefix.size()));
+    if (kubernetes::is_built_in(standard)) return kubernetes::resource_name(standard);
+  }
+  return std::string(kubernetes::kOther);
+}
+
 }  // namespace
 
-ResourceMetrics::ResourceMetrics(base::Registry& registry)
-    : table_(std::make_unique<ResourceTable>()) {
+ResourceMetrics::ResourceMetrics(base::Registry& registry, std::function<bool()> hides_tenants)
+    : hides_tenants_(std::move(hides_tenants)), table_(std::make_unique<ResourceTable>()) {
   registry.computed_family("keelson_resource_keys", "Live keys, by Kubernetes resource.",
                            [this] { return samples(&ResourceCounts::keys); });
   registry.computed_family("keelson_resource_bytes",
@@ -164,8 +174,8 @@ std::vector<base::Sample> ResourceMetrics::samples(int64_t ResourceCounts::*fiel
     entries.assign(table->entries().begin(), table->entries().end());
     by_name[std::string(kubernetes::kOther)] = table->other().*field;
   }
-  for (const auto& entry : entries)
-    by_name[kubernetes::resource_name(entry.path())] += entry.counts.*field;
+  const auto name_of = hides_tenants_() ? name_without_tenant : kubernetes::resource_name;
+  for (const auto& entry : entries) by_name[name_of(entry.path())] += entry.counts.*field;
   std::vector<base::Sample> out;
   out.reserve(by_name.size());
   for (const auto& [name, value] : by_name)

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,8 +24,9 @@ namespace keelson::diagnostics {
 // Thread-safe, but refresh() is for one thread.
 class ResourceMetrics final : public model::EventSink {
  public:
-  // `registry` must not be read after this object is destroyed.
-  explicit ResourceMetrics(base::Registry& registry);
+  // `registry` must not be read after this object is destroyed. While `hides_tenants`, which is
+  // thread-safe, returns true, the only labels are the names of built-in resources.
+  ResourceMetrics(base::Registry& registry, std::function<bool()> hides_tenants);
 
   void on_events(std::span<const model::RevisionEvents> batch, Revision published) override;
   void on_compacted(Revision) override {}
@@ -53,6 +55,7 @@ class ResourceMetrics final : public model::EventSink {
   void mark_incomplete() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::vector<base::Sample> samples(int64_t ResourceCounts::*field) const;
 
+  const std::function<bool()> hides_tenants_;
   mutable base::Mutex mutex_;
   std::unique_ptr<ResourceTable> table_ ABSL_GUARDED_BY(mutex_);
   bool complete_ ABSL_GUARDED_BY(mutex_) = false;  // the table includes the keys of its origin

@@ -1,6 +1,8 @@
 // The components of a server that backups, diagnostics and the console are built on.
 #pragma once
 
+#include <functional>
+
 #include "api/model/encryption.h"
 #include "backends/contract/log.h"
 #include "backends/state/store/make_store.h"
@@ -29,6 +31,15 @@ struct Components {
   quota::Quotas& quotas;
   rpc::ServiceContext& context;
   transport::MethodTable& methods;  // likewise
+
+  // /metrics needs no login, so it must not tell what auth keeps from an anonymous client. The
+  // result is thread-safe.
+  std::function<bool()> metrics_hide_tenants() const {
+    const bool names_tenants = startup.flags().boolean("metrics-name-tenants");
+    return [names_tenants, &served = store.store()] {
+      return !names_tenants && served.auth_required();
+    };
+  }
 };
 
 }  // namespace keelson::main

@@ -145,7 +145,7 @@ Diagnostics::Diagnostics(const Components& components, model::Backups& backups)
           diagnostics::MemberDeps{components.runtime, components.store.store(),
                                   components.store.cluster(), components.store.state_reader(),
                                   components.log, components.key_manager, backups,
-                                  components.quotas})) {
+                                  components.quotas, components.metrics_hide_tenants()})) {
   components.sinks.add(reports_->event_sink());
   diagnostics::add_diagnostics_methods(components.methods, components.context, *reports_,
                                        components.quotas);

@@ -2,6 +2,8 @@
 // extension of another program. Main thread only.
 #pragma once
 
+#include <functional>
+
 #include "api/base/status.h"
 #include "shim/main/backups.h"
 #include "shim/main/components.h"
@@ -17,6 +19,7 @@ class Operations {
   // Registers methods, metrics and event sinks. REQUIRES: the store has not started.
   explicit Operations(const Components& components)
       : quotas_(components.quotas),
+        metrics_hide_tenants_(components.metrics_hide_tenants()),
         store_(components.store),
         backups_(components),
         diagnostics_(components, backups_),
@@ -29,7 +32,7 @@ class Operations {
   // Before the store starts, so that a mistake in the flags does not cost a recovery.
   absl::Status open() {
     KEELSON_RETURN_IF_ERROR(extension_.status());
-    KEELSON_RETURN_IF_ERROR(quotas_.load());
+    KEELSON_RETURN_IF_ERROR(quotas_.load(metrics_hide_tenants_));
     KEELSON_RETURN_IF_ERROR(backups_.open());
     return console_.listen();
   }
@@ -53,6 +56,7 @@ class Operations {
 
  private:
   quota::Quotas& quotas_;
+  const std::function<bool()> metrics_hide_tenants_;
   store::RunningStore& store_;
   Backups backups_;
   Diagnostics diagnostics_;

@@ -22,22 +22,29 @@ Quotas::Quotas(Options options, const base::Runtime& runtime)
       runtime_(runtime),
       ledger_(std::make_shared<Ledger>(rules_)) {}
 
-absl::Status Quotas::load() {
+absl::Status Quotas::load(std::function<bool()> hides_tenants) {
   if (!enabled()) return absl::OkStatus();
   KEELSON_RETURN_IF_ERROR(base::with_context("--quota-config " + file_.path(), use(file_.read())));
-  const auto for_metrics = [this] {
-    model::QuotaStatus out = status(metrics_by_rule_ ? 0 : kMaxPrefixesWithMetrics);
-    if (metrics_by_rule_) out.usage = ledger()->usage_by_rule(runtime_.clock.now());
-    return out;
-  };
-  add_quota_metrics(for_metrics, runtime_);
+  add_quota_metrics([this, hides_tenants] { return status_for_metrics(hides_tenants()); },
+                    runtime_);
   return absl::OkStatus();
+}
+
+model::QuotaStatus Quotas::status_for_metrics(bool hides_tenants) const {
+  if (!metrics_by_rule_ && !hides_tenants) return status(kMaxPrefixesWithMetrics);
+  model::QuotaStatus out = status(0);
+  out.usage = ledger()->usage_by_rule(runtime_.clock.now());
+  if (metrics_by_rule_) return out;
+  // A pattern may name a tenant too.
+  for (size_t i = 0; i < out.usage.size(); ++i)
+    out.usage[i].prefix = "rule " + std::to_string(i + 1);
+  return out;
 }
 
 absl::Status Quotas::use(const absl::StatusOr<std::string>& text) {
   KEELSON_RETURN_IF_ERROR(text.status());
   KEELSON_ASSIGN_OR_RETURN(rules_, parse_quota_file(*text));
-  warned_of_unused_ = warned_of_labels_ = false;
+  warned_of_unused_ = false;
   const base::Lock lock(mutex_);
   stale_ = true;
   return absl::OkStatus();
@@ -64,19 +71,9 @@ void Quotas::run(backends::StateReader& state, model::Store& store) {
   }
 }
 
-// Once for each version of the file. Authentication may be enabled later, and a new store is empty.
+// Once for each version of the file. A new store is empty, so it may have to wait.
 void Quotas::warn_about_rules(model::Store& store) {
   constexpr int64_t kMinKeysToJudge = 100;  // a new Kubernetes cluster has more
-  const auto names_directories = [](const Rule& rule) {
-    return rule.pattern.find(kAnyDirectory) != std::string::npos;
-  };
-  if (!metrics_by_rule_ && store.auth_required() && !std::exchange(warned_of_labels_, true) &&
-      std::ranges::any_of(rules_.all(), names_directories)) {
-    KEELSON_LOG(runtime_.logger, kWarn,
-                "/metrics needs no login, and names each namespace that a quota with */ matches; "
-                "set --quota-metrics-by-rule to hide them",
-                {"file", file_.path()});
-  }
   if (const base::Lock lock(mutex_); stale_) return;
   if (warned_of_unused_ || store.status().keys < kMinKeysToJudge) return;
   warned_of_unused_ = true;

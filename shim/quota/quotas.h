@@ -5,6 +5,7 @@
 // keys into a new ledger while the old one still decides.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,7 +37,8 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   bool enabled() const { return !file_.path().empty(); }
   // Reads the file, and registers metrics that must not be read after this object is destroyed.
   // An error is worded for the operator.
-  absl::Status load();
+  // While `hides_tenants`, which is thread-safe, returns true, the metrics name no prefix of a key.
+  absl::Status load(std::function<bool()> hides_tenants);
   // Counts the keys, so that the first write is checked. REQUIRES: load() has succeeded, and the
   // store has started and runs until stop().
   void start(backends::StateReader& state, model::Store& store);
@@ -53,6 +55,7 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   void on_leader(bool) override {}
 
  private:
+  model::QuotaStatus status_for_metrics(bool hides_tenants) const;
   void run(backends::StateReader& state, model::Store& store);
   void warn_about_rules(model::Store& store);
   void reload();
@@ -65,7 +68,7 @@ class Quotas final : public model::PrefixQuotas, public model::EventSink {
   const base::Runtime& runtime_;
   // Owned by the thread, once that runs.
   Rules rules_{{}};
-  bool warned_of_unused_ = false, warned_of_labels_ = false;  // for these rules
+  bool warned_of_unused_ = false;  // for these rules
 
   alignas(64) mutable base::Mutex mutex_;  // in one cache line with the pointer that puts read
   std::shared_ptr<Ledger> ledger_ ABSL_GUARDED_BY(mutex_);    // never null

@@ -2,6 +2,7 @@
 // so it also works without a leader or a database.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,6 +39,7 @@ struct MemberDeps {
   const crypt::KeyManager& key_manager;
   const model::Backups& backups;
   const model::PrefixQuotas& quotas;
+  std::function<bool()> metrics_hide_tenants;  // thread-safe
 };
 
 // Thread-safe, but collect() is for one thread. REQUIRES: the store has started before any call.

@@ -61,7 +61,8 @@ class ResourceMetricsTest : public testing::Test, public backends::StateReader {
 
   engine::Driver store;
   base::Registry registry;
-  ResourceMetrics metrics{registry};
+  bool hides_tenants = false;
+  ResourceMetrics metrics{registry, [this] { return hides_tenants; }};
   std::function<void()> around_pin = [] {};
 };
 
@@ -78,6 +79,19 @@ TEST_F(ResourceMetricsTest, AddsChangesToTheKeysThatWereRecovered) {
   EXPECT_EQ(value("bytes", "pods"), 30 + 21);
   EXPECT_EQ(value("writes_total", "pods"), 3);
   EXPECT_THAT(registry.text(), testing::HasSubstr("# TYPE keelson_resource_writes_total counter"));
+}
+
+TEST_F(ResourceMetricsTest, NamesOnlyBuiltInResourcesWhileTenantsAreHidden) {
+  ASSERT_OK(metrics.refresh(*this, false));
+  for (const char* key : {"/registry/pods/a/b", "/acme/pods/a/b", "/x/acme/services/specs/a/b",
+                          "/registry/acme.io/widgets/a/b", "/acme/acme.io/pods/a/b", "/acme/key"})
+    put(key, 1);
+  EXPECT_EQ(value("keys", "/acme/pods"), 1);
+  hides_tenants = true;
+  EXPECT_THAT(registry.text(), testing::Not(testing::HasSubstr("acme")));
+  EXPECT_EQ(value("keys", "pods"), 2);
+  EXPECT_EQ(value("keys", "services"), 1);
+  EXPECT_EQ(value("keys", "other"), 3);
 }
 
 TEST_F(ResourceMetricsTest, CountsAKeyThatOneTransactionChangesTwice) {
