@@ -53,10 +53,21 @@ std::string read_file(const std::string& path, std::string& contents) {
   return in.bad() ? "read " + path + ": " + os::errno_text(errno) : "";
 }
 
-config::Sources sources(int argc, char** argv) {
+// The program's name and its arguments.
+using CommandLine = std::vector<std::string>;
+
+// Leaves no password in the process list.
+CommandLine take_command_line(int argc, char** argv) {
+  const CommandLine original(argv, argv + argc);
+  const CommandLine shown = config::masked(original);
+  for (size_t i = 1; i < shown.size(); ++i) os::conceal_argument(argv[i], shown[i]);
+  return original;
+}
+
+config::Sources sources(const CommandLine& line) {
   config::Sources out;
-  out.program = argv[0];
-  out.arguments.assign(argv + 1, argv + argc);
+  out.program = line.front();
+  out.arguments.assign(line.begin() + 1, line.end());
   for (char** entry = environ; *entry; ++entry) {
     std::string text = *entry;
     size_t equals = text.find('=');
@@ -84,9 +95,8 @@ void write_notes(const std::vector<config::Note>& notes, base::Logger& logger) {
   }
 }
 
-void log_arguments(int argc, char** argv, base::Logger& logger) {
-  KEELSON_LOG(logger, kInfo,
-              "Running: ", {"args", config::masked(std::vector<std::string>(argv, argv + argc))});
+void log_arguments(const CommandLine& line, base::Logger& logger) {
+  KEELSON_LOG(logger, kInfo, "Running: ", {"args", config::masked(line)});
 }
 
 int fail_start(const std::string& error, base::Logger& logger, bool in_discovery = false) {
@@ -199,30 +209,31 @@ int run(const config::Outcome& outcome, base::Clock& clock, base::Logger& logger
   return -signal;
 }
 
-int start(int argc, char** argv) {
+int start(const CommandLine& line) {
   os::tune_allocator();
   os::Signals::ignore_pipe();
   if (getpid() == 1) os::Signals::exit_at_once();
   os::raise_descriptor_limit();
   os::SystemClock clock;
-  config::Outcome outcome = config::load(sources(argc, argv));
+  config::Outcome outcome = config::load(sources(line));
   cli::print_outcome(outcome);
 
   std::unique_ptr<base::Logger> logger;
   os::make_logger({}, clock, logger);
   if (outcome.exit_code >= 0) {
-    if (!outcome.notes.empty()) log_arguments(argc, argv, *logger);
+    if (!outcome.notes.empty()) log_arguments(line, *logger);
     write_notes(outcome.notes, *logger);
     return outcome.exit_code;
   }
+  if (outcome.config.values.boolean("enable-core-dumps")) os::allow_core_files();
   std::unique_ptr<base::Logger> chosen;
   std::string error = os::make_logger(log_options(outcome.config.log), clock, chosen);
   if (!error.empty()) {
-    log_arguments(argc, argv, *logger);
+    log_arguments(line, *logger);
     KEELSON_LOG(*logger, kWarn, "failed to verify flags", {"error", error});
     return 1;
   }
-  log_arguments(argc, argv, *chosen);
+  log_arguments(line, *chosen);
   write_notes(outcome.notes, *chosen);
   int result = run(outcome, clock, *chosen);
   return result;
@@ -237,6 +248,8 @@ int start(int argc, char** argv) {
 }  // namespace keelson::main
 
 int main(int argc, char** argv) {
+  keelson::os::forbid_core_files();
+  const keelson::main::CommandLine line = keelson::main::take_command_line(argc, argv);
 #if !defined(KEELSON_ASAN) && !defined(KEELSON_TSAN)  // a sanitizer's own report says more
   const keelson::os::SignalStack signal_stack;
   keelson::os::report_crashes(keelson::base::kKeelsonVersion, keelson::base::kKeelsonCommit);
@@ -244,8 +257,8 @@ int main(int argc, char** argv) {
   keelson::os::start_allocator_thread();
   // Protobuf would write a plain-text line into the log for every malformed request.
   google::protobuf::SetLogHandler(nullptr);
-  const std::optional<int> code = keelson::cli::run_subcommand({argv + 1, argv + argc});
-  const int result = code ? *code : keelson::main::start(argc, argv);
+  const std::optional<int> code = keelson::cli::run_subcommand({line.begin() + 1, line.end()});
+  const int result = code ? *code : keelson::main::start(line);
   std::fflush(stdout);
 #ifdef KEELSON_ASAN
   __lsan_do_leak_check();  // no exit handler will run it

@@ -124,9 +124,38 @@ void exit_process(int code) {
   _exit(code);
 }
 
+void forbid_core_files() {
+  // The kernel ignores a limit of 0 if it pipes core files to a program, but not one of 1 byte.
+  rlimit limit = {};
+  getrlimit(RLIMIT_CORE, &limit);
+  limit.rlim_cur = 1;
+  if (setrlimit(RLIMIT_CORE, &limit) != 0) disable_core_dumps().IgnoreError();
+}
+
+void allow_core_files() {
+  rlimit limit = {};
+  getrlimit(RLIMIT_CORE, &limit);
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_CORE, &limit);
+  if (limit.rlim_max == 0) prctl(PR_SET_DUMPABLE, 1);
+}
+
 absl::Status disable_core_dumps() {
   if (prctl(PR_SET_DUMPABLE, 0) == 0) return absl::OkStatus();
   return absl::ErrnoToStatus(errno, "cannot disable core dumps: prctl(PR_SET_DUMPABLE)");
+}
+
+void conceal_argument(char* argument, std::string_view shown) {
+  std::string_view secret = argument;
+  while (!secret.empty() && shown.starts_with(secret.front())) {
+    secret.remove_prefix(1);
+    shown.remove_prefix(1);
+  }
+  while (!secret.empty() && shown.ends_with(secret.back())) {
+    secret.remove_suffix(1);
+    shown.remove_suffix(1);
+  }
+  std::fill_n(argument + (secret.data() - argument), secret.size(), '*');
 }
 
 std::vector<std::string> command_line() {

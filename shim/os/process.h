@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -40,6 +41,12 @@ void raise_descriptor_limit();
 // sockets would get their numbers, and log lines would be written into them. Called first of all.
 void fill_standard_streams();
 
+// From now on a crash leaves no core file, which would have all values in plaintext. Unlike
+// disable_core_dumps(), it leaves debuggers, profilers and /proc/PID alone where it can.
+void forbid_core_files();
+// Undoes that, up to the hard limit on core files. REQUIRES: disable_core_dumps() was not called.
+void allow_core_files();
+
 // Makes the process non-dumpable: no core dumps, and no ptrace or /proc/PID/mem without
 // CAP_SYS_PTRACE. Thread-safe and idempotent. Fails only if a sandbox forbids prctl().
 absl::Status disable_core_dumps();
@@ -48,7 +55,11 @@ absl::Status disable_core_dumps();
 // handlers. gRPC's threads cannot be joined, and would crash in the OpenSSL that those have freed.
 [[noreturn]] void exit_process(int code);
 
-// The arguments that this process was started with, its own name first.
+// Overwrites the part in which `argument`, an element of main()'s argv, differs from `shown` with
+// asterisks. Every local user can read those arguments in the process list.
+void conceal_argument(char* argument, std::string_view shown);
+
+// The arguments that the process list shows for this process, its own name first.
 std::vector<std::string> command_line();
 
 struct ProcessFigures {

@@ -27,6 +27,7 @@ class Child {
   // Reads stderr until a line holds `text`; gives the line, or "" if the child ended first or 30 s
   // passed.
   std::string wait_line(const std::string& text);
+  int pid() const { return pid_; }
   void signal(int number);
   size_t open_descriptors() const;
   std::string descriptor(int number) const;  // what it leads to; "" for nothing
