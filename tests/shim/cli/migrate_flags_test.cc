@@ -117,15 +117,22 @@ TEST(MigrateFlags, AnEndpointOfKineLeadsWhereItLeadsKine) {
       {"kine-litestream:///a?b", "/a"},
       {"sqlite:/a?b", "/a"},
       {"sqlite://file:/a%3Fb?c", "/a?b"},
-      {"postgresql://u@db/k", "postgres://u@db/k"},
-      {"postgres:postgres://u@db/k", "postgres://u@db/k"},
-      {"postgres:host=db user=k", "host=db user=k"},
+      {"postgresql://u@db/k", "postgres://u@db/k?sslmode=require"},
+      {"postgres:postgres://u@db/k", "postgres://u@db/k?sslmode=require"},
+      {"postgres:host=db user=k", "sslmode=require host=db user=k"},
   };
   for (const auto& [given, place] : cases) {
     const Outcome outcome = parse({std::string("--from=") + given, "--to=native:/d"});
     EXPECT_EQ(outcome.error, "") << given;
     EXPECT_EQ(outcome.flags.options.from.place, place);
   }
+}
+
+TEST(MigrateFlags, MysqlOnAnotherHostNeedsTlsUnlessItIsKines) {
+  const Outcome outcome = parse({"--from=kine-mysql://u@tcp(db)/k", "--to=mysql://u@tcp(db)/k"});
+  ASSERT_EQ(outcome.error, "");
+  EXPECT_EQ(outcome.flags.options.from.mysql.tls, base::MysqlDsn::Tls::kPreferred);
+  EXPECT_EQ(outcome.flags.options.to.mysql.tls, base::MysqlDsn::Tls::kUnverified);
 }
 
 TEST(MigrateFlags, StoresThatCannotBeCopiedAreNamed) {
