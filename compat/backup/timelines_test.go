@@ -65,7 +65,11 @@ func TestOtherHistoriesLeaveTheTimelineAlone(t *testing.T) {
 	for i, replace := range []func(){func() {}, func() { restoreWithEtcdutl(t, snapshot, server) }, restore, restore} {
 		harness.Must(t, os.RemoveAll(server.DataDir))
 		replace()
-		harness.Must(t, server.Start())
+		if i == 0 {
+			harness.StartAccepted(t, server, lacksWrites)
+		} else {
+			harness.Must(t, server.Start())
+		}
 		client = connect(t, server)
 		for range 3 {
 			put(t, client, "a", fmt.Sprint("history ", i))
