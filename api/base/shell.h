@@ -6,7 +6,7 @@
 
 namespace keelson::base {
 
-// `text` as one word.
+// `text` as one word, without raw control characters: those take the form $'\x1b'.
 std::string shell_word(std::string_view text);
 // " --name=value", with the space.
 std::string shell_flag(std::string_view name, std::string_view value);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_replace.h"
 #include "api/base/bytes.h"
 
 namespace keelson::base {
@@ -43,6 +44,7 @@ bool is_control(std::string_view character) {
   };
   // NOLINTBEGIN(misc-misleading-bidirectional): these are the characters to escape.
   return character < " " || within("\x7f", "\xc2\x9f") ||  // C0, DEL and C1
+         character == "\xd8\x9c" ||                        // the Arabic letter mark
          within("\xe2\x80\x8e", "\xe2\x80\x8f") ||         // direction marks
          within("\xe2\x80\xa8", "\xe2\x80\xae") ||         // line separators and overrides
          within("\xe2\x81\xa6", "\xe2\x81\xa9");           // isolates
@@ -51,19 +53,23 @@ bool is_control(std::string_view character) {
 
 }  // namespace
 
-std::string printable(std::string_view bytes) {
+std::string escape_controls(std::string_view text) {
   std::string out;
-  while (!bytes.empty()) {
-    const size_t length = utf8_length(bytes);
-    const std::string_view character = bytes.substr(0, std::max<size_t>(length, 1));
+  while (!text.empty()) {
+    const size_t length = utf8_length(text);
+    const std::string_view character = text.substr(0, std::max<size_t>(length, 1));
     if (length == 0 || is_control(character)) {
       for (const char byte : character) out += "\\x" + hex_bytes({&byte, 1});
     } else {
-      out += character == "\\" ? "\\\\" : character;
+      out += character;
     }
-    bytes.remove_prefix(character.size());
+    text.remove_prefix(character.size());
   }
   return out;
+}
+
+std::string printable(std::string_view bytes) {
+  return escape_controls(absl::StrReplaceAll(std::string(bytes), {{"\\", "\\\\"}}));
 }
 
 }  // namespace keelson::base

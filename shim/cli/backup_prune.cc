@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
 #include "api/base/duration_text.h"
+#include "api/base/utf8.h"
 #include "backends/transfer/backup/restore/timeline_choice.h"
 #include "backends/transfer/backup/server/pruner.h"
 #include "shim/cli/backup_access.h"
@@ -90,7 +91,7 @@ class PruneRun {
                         {"timelines", timelines_}});
     }
     std::string out;
-    for (const std::string& path : fulls_) out += "delete " + path + "\n";
+    for (const std::string& path : fulls_) out += "delete " + base::printable(path) + "\n";
     return out +
            absl::StrFormat("Full backups: %d. Files of changes: %d. Timelines: %d. %s\n",
                            fulls_.size(), segments_, timelines_.size(),

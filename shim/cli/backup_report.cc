@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_format.h"
 #include "api/base/bytes.h"
+#include "api/base/utf8.h"
 #include "shim/cli/columns.h"
 #include "shim/cli/json_text.h"
 
@@ -13,7 +14,7 @@ using backup::time_text;
 using nlohmann::ordered_json;
 
 std::string keys_cell(const backup::NeededKeys& keys) {
-  return keys.empty() ? "none" : escaped(backup::describe(keys));
+  return keys.empty() ? "none" : base::printable(backup::describe(keys));
 }
 
 std::string parent_of(const backup::Timeline& timeline) {
@@ -24,8 +25,8 @@ std::string timeline_table(const ListedTimeline& listed) {
   constexpr size_t kNoColumn = SIZE_MAX;
   const backup::Timeline& timeline = listed.timeline;
   std::string out = "Timeline " + timeline.name;
-  if (timeline.head.ok()) out += ", last written by " + escaped(timeline.head->writer_name);
-  if (!parent_of(timeline).empty()) out += "\nParent: " + escaped(parent_of(timeline));
+  if (timeline.head.ok()) out += ", last written by " + base::printable(timeline.head->writer_name);
+  if (!parent_of(timeline).empty()) out += "\nParent: " + base::printable(parent_of(timeline));
   if (!timeline.failure.ok()) return out + "\n\nIt cannot be read.\n";
   if (listed.inventory.ranges.empty()) return out + "\n\nIt has no verified full backup.\n";
   std::vector<std::vector<std::string>> ranges = {{"RESTORABLE REVISIONS", "FROM", "TO", "KEYS"}};
@@ -90,7 +91,8 @@ std::string backup_list_json(const std::vector<ListedTimeline>& timelines) {
 std::string format_backup(const model::FullBackup& backup, const std::string& url, bool json) {
   if (!json) {
     return absl::StrFormat("Saved and verified revision %d (%d bytes) as %s in %s\n",
-                           backup.revision, backup.bytes, escaped(backup.path), escaped(url));
+                           backup.revision, backup.bytes, base::printable(backup.path),
+                           base::printable(url));
   }
   return json_line({{"url", url},
                     {"path", backup.path},
@@ -108,8 +110,9 @@ std::string format_verification(const backup::Verification& result, bool json) {
                       {"problems", result.problems}});
   }
   std::string out;
-  for (const std::string& note : result.notes) out += "note: " + escaped(note) + "\n";
-  for (const std::string& problem : result.problems) out += "error: " + escaped(problem) + "\n";
+  for (const std::string& note : result.notes) out += "note: " + base::escape_controls(note) + "\n";
+  for (const std::string& problem : result.problems)
+    out += "error: " + base::escape_controls(problem) + "\n";
   if (result.not_decrypted > 0)
     out += "note: encrypted values were not decrypted; pass --encryption-config to test the keys\n";
   return out +

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "shim/config/text.h"
+#include "api/base/utf8.h"
 
 namespace keelson::cli {
 
@@ -16,10 +16,10 @@ size_t width_of(std::string_view text) {
 
 }  // namespace
 
-std::string format_columns(const std::vector<std::vector<std::string>>& rows,
-                           size_t right_aligned) {
+std::string format_columns(std::vector<std::vector<std::string>> rows, size_t right_aligned) {
   std::vector<size_t> widths;
-  for (const std::vector<std::string>& row : rows) {
+  for (std::vector<std::string>& row : rows) {
+    for (std::string& cell : row) cell = base::escape_controls(cell);
     widths.resize(std::max(widths.size(), row.size()));
     for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width_of(row[i]));
   }
@@ -34,11 +34,6 @@ std::string format_columns(const std::vector<std::vector<std::string>>& rows,
     out += line + "\n";
   }
   return out;
-}
-
-std::string escaped(std::string_view text) {
-  const std::string quoted = config::quoted(text);
-  return quoted.substr(1, quoted.size() - 2);
 }
 
 }  // namespace keelson::cli

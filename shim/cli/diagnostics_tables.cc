@@ -121,8 +121,8 @@ std::string doctor_table(const diagnostics::DoctorReport& report) {
   using diagnostics::Severity;
   std::string out;
   if (!report.member.empty()) {
-    out = absl::StrCat("Member ", report.member, ", backend ", report.backend, ", Keelson ",
-                       report.version, "\n\n");
+    out = absl::StrCat("Member ", base::escape_controls(report.member), ", backend ",
+                       report.backend, ", Keelson ", report.version, "\n\n");
   }
   FigureRows rows = {{"STATUS", "CHECK", "FINDING"}};
   for (const diagnostics::Finding& finding : report.findings) {

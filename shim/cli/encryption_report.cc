@@ -4,7 +4,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "api/base/utf8.h"
 #include "shim/cli/columns.h"
+#include "shim/cli/json_text.h"
 
 namespace keelson::cli {
 
@@ -20,7 +22,7 @@ std::string status_table(const EncryptionStatusResponse& status) {
   for (const auto& seed : status.seeds()) {
     encrypts = encrypts || seed.active();
     const absl::Time created = absl::FromUnixMillis(seed.created_ms());
-    rows.push_back({escaped(seed.key_name()),
+    rows.push_back({base::printable(seed.key_name()),
                     absl::FormatTime("%Y-%m-%d %H:%M", created, absl::UTCTimeZone()),
                     seed.active() ? "yes" : "no", std::to_string(seed.values()),
                     std::to_string(seed.value_bytes())});
@@ -34,12 +36,14 @@ std::string status_table(const EncryptionStatusResponse& status) {
                                  : "Stored data does not match the encryption configuration yet.\n";
   // Also what an earlier release reports when it has no configuration.
   if (status.seeds().empty()) out += "No value is encrypted.\n";
-  if (!status.pending_reason().empty()) out += "Reason: " + escaped(status.pending_reason()) + "\n";
+  if (!status.pending_reason().empty())
+    out += "Reason: " + base::escape_controls(status.pending_reason()) + "\n";
   if (status.exposed_values() > 0) {
     out += "Plaintext values that should be encrypted: " + std::to_string(status.exposed_values()) +
            "\n";
   }
-  if (!status.warning().empty()) out += "Warning: " + escaped(status.warning()) + "\n";
+  if (!status.warning().empty())
+    out += "Warning: " + base::escape_controls(status.warning()) + "\n";
   return out;
 }
 
@@ -61,7 +65,7 @@ std::string status_json(const EncryptionStatusResponse& status) {
   out["exposed"] = status.exposed_values();
   out["enabled"] = !status.disabled();
   out["pending_reason"] = status.pending_reason();
-  return out.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_line(out);
 }
 
 }  // namespace keelson::cli

@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
+#include "api/base/utf8.h"
 #include "api/proto/rpc.grpc.pb.h"
-#include "shim/cli/columns.h"
 #include "shim/cli/json_text.h"
 #include "shim/cli/output.h"
 #include "shim/cli/password_prompt.h"
@@ -176,7 +176,7 @@ absl::StatusOr<std::vector<Server>> find_servers(const FlagValues& flags,
 absl::Status run_on_several(const std::vector<Server>& servers, bool json, ServerCommand command) {
   nlohmann::ordered_json results = nlohmann::ordered_json::array();
   absl::Status status;
-  std::string errors;
+  std::vector<std::string> errors;
   for (const Server& server : servers) {
     std::string output;
     const absl::Status result =
@@ -185,9 +185,8 @@ absl::Status run_on_several(const std::vector<Server>& servers, bool json, Serve
     const std::string url = config::masked(server.endpoint.url);
     const std::string error = config::masked(std::string(result.message()));
     const std::string title =
-        escaped(server.name + (server.name.empty() || url.empty() ? "" : " at ") + url);
-    if (!error.empty())
-      errors += (errors.empty() ? "" : "\nerror: ") + title + ": " + escaped(error);
+        base::printable(server.name + (server.name.empty() || url.empty() ? "" : " at ") + url);
+    if (!error.empty()) errors.push_back(title + ": " + base::escape_controls(error));
     if (!json) {
       print_result((&server == &servers.front() ? "== " : "\n== ") + title + " ==\n" +
                    (output.empty() ? "Failed; see the error below.\n" : output));
@@ -200,7 +199,10 @@ absl::Status run_on_several(const std::vector<Server>& servers, bool json, Serve
     results.push_back(std::move(entry));
   }
   if (json) print_result(json_line(results));
-  return {status.code(), errors};
+  flush_results();
+  for (const std::string& error : errors) print_message("error: " + error);
+  if (const std::string hint = credentials_hint(status); !hint.empty()) print_message(hint);
+  return {status.code(), ""};
 }
 
 }  // namespace

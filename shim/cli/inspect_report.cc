@@ -3,7 +3,9 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "api/base/utf8.h"
 #include "shim/cli/columns.h"
+#include "shim/cli/json_text.h"
 
 namespace keelson::cli {
 
@@ -14,17 +16,17 @@ using crypt::KubeScan;
 std::string provider_of(const KubeScan::Group& group) {
   if (!group.header) return "plaintext";
   if (group.header->provider.empty()) return "unknown";
-  return escaped(group.header->provider) + " " + escaped(group.header->version);
+  return base::printable(group.header->provider) + " " + base::printable(group.header->version);
 }
 
 std::string key_of(const KubeScan::Group& group) {
   if (!group.header) return "";
-  const std::string key = escaped(group.header->key);
-  return group.header->key_id.empty() ? key : key + ", " + escaped(group.header->key_id);
+  const std::string key = base::printable(group.header->key);
+  return group.header->key_id.empty() ? key : key + ", " + base::printable(group.header->key_id);
 }
 
 std::string name_of(const KubeScan::Group& group) {
-  return group.resource.empty() ? "(other keys)" : escaped(group.resource);
+  return group.resource.empty() ? "(other keys)" : base::printable(group.resource);
 }
 
 std::string decrypted_of(const KubeScan::Group& group, const KubeScan::Count& count) {
@@ -52,7 +54,7 @@ std::string inspect_table(const KubeScan& scan, bool has_keys) {
     if (count.failed == 0) continue;
     notes += name_of(group) + ", " + provider_of(group) + " " + key_of(group) + ": " +
              std::to_string(count.failed) +
-             " failed to decrypt; first key: " + escaped(count.first_failed) + "\n";
+             " failed to decrypt; first key: " + base::printable(count.first_failed) + "\n";
   }
   return format_columns(rows, kValuesColumn) + (notes.empty() ? "" : "\n" + notes);
 }
@@ -73,7 +75,7 @@ std::string inspect_json(const KubeScan& scan, Revision revision) {
     if (count.rejected > 0) row["refused"] = count.rejected;
     out["values"].push_back(std::move(row));
   }
-  return out.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_line(out);
 }
 
 }  // namespace keelson::cli

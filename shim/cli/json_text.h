@@ -6,9 +6,9 @@
 
 namespace keelson::cli {
 
-// One line. Invalid UTF-8 is replaced.
+// One line of ASCII, so that it is safe on a terminal. Invalid UTF-8 is replaced.
 inline std::string json_line(const nlohmann::ordered_json& json) {
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return json.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
 }  // namespace keelson::cli

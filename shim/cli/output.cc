@@ -6,7 +6,11 @@
 #include <cerrno>
 #include <cstdio>
 #include <system_error>
+#include <vector>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "api/base/utf8.h"
 #include "shim/config/mask.h"
 
 namespace keelson::cli {
@@ -20,10 +24,16 @@ void note_outcome(int returned) {
   if (returned == EOF && errno != EPIPE) results_error = errno;
 }
 
+std::string escape_all_but(const std::string& line_break, const std::string& text) {
+  std::vector<std::string> lines = absl::StrSplit(text, line_break);
+  for (std::string& line : lines) line = base::escape_controls(line);
+  return absl::StrJoin(lines, line_break);
+}
+
 }  // namespace
 
 void print_result(const std::string& text) {
-  note_outcome(std::fputs(text.c_str(), stdout));
+  note_outcome(std::fputs(escape_all_but("\n", text).c_str(), stdout));
 }
 
 void flush_results() {
@@ -38,11 +48,15 @@ absl::Status finish_results() {
 }
 
 void print_message(const std::string& line) {
-  print_to_stderr(config::masked(line) + "\n");
+  print_to_stderr(escape_all_but("\n  ", config::masked(line)) + "\n");
 }
 
 void print_to_stderr(const std::string& text) {
-  std::fputs(text.c_str(), stderr);
+  std::fputs(escape_all_but("\n", text).c_str(), stderr);
+}
+
+void rewrite_terminal_line(const std::string& line) {
+  std::fputs(("\r" + base::escape_controls(config::masked(line)) + "\x1b[K").c_str(), stderr);
 }
 
 bool stderr_is_terminal() {

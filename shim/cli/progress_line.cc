@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "shim/cli/output.h"
-#include "shim/config/mask.h"
 
 namespace keelson::cli {
 
@@ -21,8 +20,7 @@ bool ProgressLine::due() {
 }
 
 void ProgressLine::show(const std::string& line) {
-  const std::string text = config::masked(line);
-  print_to_stderr(terminal_ ? "\r" + text + "\x1b[K" : text + "\n");
+  terminal_ ? rewrite_terminal_line(line) : print_message(line);
   shown_ = true;
 }
 
@@ -36,7 +34,7 @@ std::string ProgressLine::bar(uint64_t done, uint64_t total) const {
 }
 
 void ProgressLine::end() {
-  if (terminal_ && shown_) print_to_stderr("\r\x1b[K");
+  if (terminal_ && shown_) rewrite_terminal_line("");
   shown_ = false;
 }
 

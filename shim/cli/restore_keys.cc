@@ -5,8 +5,8 @@
 #include <functional>
 
 #include "absl/strings/str_format.h"
+#include "api/base/utf8.h"
 #include "backends/transfer/undo/live/key_checks.h"
-#include "shim/cli/columns.h"
 #include "shim/cli/json_text.h"
 #include "shim/cli/output.h"
 #include "shim/cli/plan_report.h"
@@ -29,8 +29,8 @@ class KeyReport {
   void add(std::string_view key, KeyOutcome outcome) {
     const auto index = static_cast<size_t>(outcome);
     ++counts_[index];
-    if (json_) keys_.push_back({{"key", escaped(key)}, {"action", kActions[index]}});
-    if (!json_) print_result(absl::StrFormat("%-9s %s\n", kActions[index], escaped(key)));
+    if (json_) keys_.push_back({{"key", base::printable(key)}, {"action", kActions[index]}});
+    if (!json_) print_result(absl::StrFormat("%-9s %s\n", kActions[index], base::printable(key)));
   }
 
   absl::Status finish(const backup::RestoreReport& point) const {
@@ -65,7 +65,7 @@ void warn_about_siblings(const std::string& prefix, const undo::Entries& selecte
     return key.starts_with(prefix) && key.size() > prefix.size() && key[prefix.size()] != '/';
   });
   if (sibling == selected.end()) return;
-  print_message("warning: --prefix also matches " + escaped(sibling->first) +
+  print_message("warning: --prefix also matches " + base::printable(sibling->first) +
                 "; --only-key selects one key");
 }
 

@@ -1,13 +1,15 @@
 #include "shim/cli/restore_point_report.h"
 
 #include "absl/strings/str_format.h"
+#include "api/base/utf8.h"
 #include "shim/cli/backup_report.h"
 
 namespace keelson::cli {
 
 std::string point_text(const backup::RestoreReport& point) {
   if (point.timeline.empty())
-    return absl::StrFormat("revision %d of the snapshot %s", point.revision, point.full_path);
+    return absl::StrFormat("revision %d of the snapshot %s", point.revision,
+                           base::printable(point.full_path));
   return absl::StrFormat("revision %d of timeline %s: cluster %s at %s", point.revision,
                          point.timeline, cluster_text(point.timeline),
                          backup::time_text(point.time));

@@ -42,7 +42,7 @@ TEST(EncryptionReport, TableShowsPendingWork) {
             "Stored data does not match the encryption configuration yet.\n"
             "Reason: no leader\n"
             "Plaintext values that should be encrypted: 3\n"
-            "Warning: a\\nb\n");
+            "Warning: a\\x0ab\n");
 }
 
 }  // namespace

@@ -146,7 +146,7 @@ TEST(InspectReport, JsonForPrograms) {
             "\"version\":\"\",\"key\":\"\",\"key_id\":\"\",\"count\":1,\"refused\":1},"
             "{\"resource\":\"secrets\",\"provider\":\"secretbox\",\"version\":\"v1\",\"key\":\"k\","
             "\"key_id\":\"\",\"count\":1,\"opened\":0,\"closed\":1,"
-            "\"first_closed\":\"/registry/secrets/default/\xef\xbf\xbd\"}]}\n");
+            "\"first_closed\":\"/registry/secrets/default/\\ufffd\"}]}\n");
 }
 
 }  // namespace

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <map>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "api/base/status.h"
+#include "api/base/utf8.h"
 #include "api/model/prefix_quotas.h"
 #include "api/proto/diagnostics.pb.h"
 #include "api/proto/rpc.pb.h"
@@ -52,7 +52,7 @@ class QuotaForecast {
     for (const auto& entry : prefixes_) {
       const auto check = [&](int64_t needed, int64_t limit, const char* unit) {
         if (limit == 0 || needed <= limit) return;
-        absl::StrAppend(&problems, absl::CEscape(entry.first), " would need ", needed, " ", unit,
+        absl::StrAppend(&problems, base::printable(entry.first), " would need ", needed, " ", unit,
                         ", but its quota is ", limit, "; ");
       };
       check(entry.second.needed_keys, entry.second.quota.max_keys(), "keys");

@@ -4,8 +4,8 @@
 #include <deque>
 #include <set>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "api/base/utf8.h"
 #include "api/kubernetes/keys.h"
 #include "backends/transfer/undo/live/states.h"
 #include "backends/transfer/undo/live/step_writer.h"
@@ -35,10 +35,10 @@ absl::Status KeyRestore::check_selection() const {
   for (const std::string& prefix : options_.prefixes) {
     const auto first = past_.lower_bound(prefix);
     if (first == past_.end() || !first->first.starts_with(prefix))
-      return lacks("key with this prefix (" + absl::CEscape(prefix) + ")");
+      return lacks("key with this prefix (" + base::printable(prefix) + ")");
   }
   for (const std::string& key : options_.keys) {
-    if (!past_.contains(key)) return lacks("key " + absl::CEscape(key));
+    if (!past_.contains(key)) return lacks("key " + base::printable(key));
   }
   for (const std::string& name : options_.namespaces) {
     const auto is_inside = [&](const auto& each) {

@@ -1,7 +1,7 @@
 #include "backends/transfer/undo/live/step_writer.h"
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "api/base/utf8.h"
 #include "api/proto/rpc.pb.h"
 
 namespace keelson::undo {
@@ -111,7 +111,7 @@ absl::StatusOr<WriteOutcome> perform_write(Server& server, const Write& write,
   absl::StatusOr<WriteOutcome> outcome = try_write(server, write, values, fence);
   if (outcome.ok()) return outcome;
   const char* verb = write.step.action == Action::kRemove ? "cannot delete " : "cannot restore ";
-  return base::with_context(verb + absl::CEscape(write.step.key), outcome.status());
+  return base::with_context(verb + base::printable(write.step.key), outcome.status());
 }
 
 }  // namespace keelson::undo
