@@ -51,10 +51,10 @@ absl::StatusOr<Endpoint> make_endpoint(std::string url, const FlagValues& flags,
   }
   const bool skip_verify = is_enabled(flags, "insecure-skip-tls-verify");
   if (url.find("://") == std::string::npos) {
-    // etcdctl uses TLS if it has TLS settings. --endpoint has always meant plaintext.
+    // etcdctl uses TLS if it has TLS settings.
     const bool tls =
         skip_verify || !(client_flags.tls.ca_file + client_flags.tls.cert_file).empty();
-    url.insert(0, tls && !flags.is_set("endpoint") ? "https://" : "http://");
+    url.insert(0, tls ? "https://" : "http://");
   }
   KEELSON_ASSIGN_OR_RETURN(target, client_flags.target(url));
   target.verify = !skip_verify;
@@ -81,6 +81,22 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoint_list(const std::string& sou
 bool is_default_server(const Endpoint& endpoint) {
   const std::string address = endpoint.target.address();
   return !endpoint.target.tls && (address == "127.0.0.1:2379" || address == "localhost:2379");
+}
+
+// No command takes its server from these, but each shows that the default is not what is meant.
+absl::Status check_other_variables(const Environment& environment) {
+  const auto names_another = [](const std::string& variable) {
+    return usage_error(variable + " names another server than the default: pass --endpoints");
+  };
+  if (!environment("ETCDCTL_DISCOVERY_SRV").empty()) return names_another("ETCDCTL_DISCOVERY_SRV");
+  // A shell that has read a server's environment file also has its ETCD_BACKUP_URL.
+  const std::string listeners = environment("ETCD_LISTEN_CLIENT_URLS");
+  const auto has_default_port = [](std::string_view url) {
+    return config::trim(url).ends_with(":2379");
+  };
+  if (listeners.empty() || std::ranges::any_of(config::split(listeners, ','), has_default_port))
+    return absl::OkStatus();
+  return names_another("ETCD_LISTEN_CLIENT_URLS");
 }
 
 // The member's own copy, which needs no quorum.
@@ -234,17 +250,18 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
   const std::string single = flags.text("endpoint"), variable = environment(kEndpointsVariable);
   if (single.find(',') != std::string::npos)
     return usage_error("--endpoint takes one URL; use --endpoints for a list");
-  if (flags.is_set("endpoint") || variable.empty()) return parse("--endpoint", single);
-  absl::StatusOr<std::vector<Endpoint>> listed = parse(kEndpointsVariable, variable);
-  if (use == EndpointUse::kReadEach || use == EndpointUse::kReadAny) return listed;
-  if (!listed.ok() || !std::ranges::all_of(*listed, is_default_server)) {
-    const std::string unused =
-        "ETCDCTL_ENDPOINTS is set, but a command that changes something does not use it: name the "
-        "server, for example with --endpoints=\"$ETCDCTL_ENDPOINTS\"";
-    if (use == EndpointUse::kOverwrite) return usage_error(unused);
-    print_message("warning: " + unused + ". Calling " + single);
+  if (flags.is_set("endpoint")) return parse("--endpoint", single);
+  if (variable.empty()) {
+    KEELSON_RETURN_IF_ERROR(check_other_variables(environment));
+    return parse("--endpoint", single);
   }
-  return parse("--endpoint", single);
+  absl::StatusOr<std::vector<Endpoint>> listed = parse(kEndpointsVariable, variable);
+  if (use != EndpointUse::kChange) return listed;
+  if (listed.ok() && std::ranges::all_of(*listed, is_default_server))
+    return parse("--endpoint", single);
+  return usage_error(
+      "ETCDCTL_ENDPOINTS is set, but a command that changes something does not use it: name the "
+      "server, for example with --endpoints=\"$ETCDCTL_ENDPOINTS\"");
 }
 
 absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags, EndpointUse use) {

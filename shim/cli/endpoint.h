@@ -24,9 +24,8 @@ enum class EndpointUse {
   kReadEach,  // every server has its own answer
   kReadAny,   // the first server that responds will do, unless --cluster is given
   // A variable that was exported for another task must not choose what is changed. If it names
-  // another server than the default, there is a warning.
+  // another server than the default, the command line has to name one.
   kChange,
-  kOverwrite,  // likewise, but it is an error, because the wrong server would lose data
 };
 
 // Whether the command line chooses servers.

@@ -56,7 +56,7 @@ absl::Status run_restore(const FlagValues& values) {
                                   : "--backup-url is required");
   PastAccess access;
   PastAccess::Options wanted{.source = source};
-  if (flags.keys) wanted.server = EndpointUse::kOverwrite;
+  if (flags.keys) wanted.server = EndpointUse::kChange;
   KEELSON_RETURN_IF_ERROR(access.open(values, wanted));
   KEELSON_RETURN_IF_ERROR(configure_access(flags.destination, {}));
   constexpr int kAttempts = 3;

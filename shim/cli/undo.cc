@@ -207,7 +207,7 @@ absl::Status run_undo(const FlagValues& flags) {
   const bool has_target = options.has_target();
   PastAccess access;
   KEELSON_RETURN_IF_ERROR(access.open(flags, {.source = source,
-                                              .server = EndpointUse::kOverwrite,
+                                              .server = EndpointUse::kChange,
                                               .timeline_of = options.target,
                                               .server_prefix = options.root,
                                               .reads_again = true}));

@@ -13,9 +13,10 @@ using testing::HasSubstr;
 
 // "SCHEME ADDRESS" of each server, or the usage error.
 std::string servers(EndpointUse use, const std::vector<std::string>& arguments,
-                    const std::string& variable = "") {
+                    const std::string& value = "",
+                    const std::string& variable = "ETCDCTL_ENDPOINTS") {
   const Environment environment = [&](const std::string& name) {
-    return name == "ETCDCTL_ENDPOINTS" ? variable : "";
+    return name == variable ? value : "";
   };
   const FlagValues flags =
       FlagValues::parse(find_command(command_table(), "", "doctor")->flags, arguments).value();
@@ -36,7 +37,8 @@ TEST(Endpoints, TakeTheFormsOfEtcdctl) {
             "https a:1, http b:2, unix /run/s, unix c:3");
   EXPECT_EQ(servers(kChange, {"--endpoints=a:1,http://b:2", "--cacert=ca"}), "https a:1, http b:2");
   EXPECT_EQ(servers(kChange, {"--endpoints=a:1", "--endpoints=b:2"}), "http a:1, http b:2");
-  EXPECT_EQ(servers(kChange, {"--endpoint=a:1", "--cacert=ca"}), "http a:1");
+  EXPECT_EQ(servers(kChange, {"--endpoint=a:1", "--cacert=ca"}), "https a:1");
+  EXPECT_EQ(servers(kChange, {"--endpoint=a:1"}), "http a:1");
   EXPECT_EQ(servers(kChange, {"--cacert=ca"}), "http 127.0.0.1:2379");
 }
 
@@ -52,13 +54,22 @@ TEST(Endpoints, OnlyCommandsThatReadUseTheVariable) {
   EXPECT_EQ(servers(kReadEach, {}, "a:1,b:2"), "http a:1, http b:2");
   EXPECT_EQ(servers(kReadAny, {}, "a:1"), "http a:1");
   for (const char* other : {"a:1", "127.0.0.1:2379,a:1", "https://127.0.0.1:2379", "nonsense"}) {
-    EXPECT_THAT(servers(EndpointUse::kOverwrite, {}, other), HasSubstr("ETCDCTL_ENDPOINTS is set"));
-    EXPECT_EQ(servers(kChange, {}, other), "http 127.0.0.1:2379");
+    EXPECT_THAT(servers(kChange, {}, other), HasSubstr("ETCDCTL_ENDPOINTS is set"));
   }
-  EXPECT_EQ(servers(EndpointUse::kOverwrite, {}, "http://localhost:2379"), "http 127.0.0.1:2379");
+  EXPECT_EQ(servers(kChange, {}, "http://localhost:2379"), "http 127.0.0.1:2379");
   for (const EndpointUse use : {kReadEach, kChange}) {
     EXPECT_EQ(servers(use, {"--endpoint=b:2"}, "a:1"), "http b:2");
     EXPECT_EQ(servers(use, {"--endpoints=b:2"}, "nonsense"), "http b:2");
+  }
+}
+
+TEST(Endpoints, TheDefaultIsNotCalledWhileAnotherVariableNamesAServer) {
+  const std::string listeners = "ETCD_LISTEN_CLIENT_URLS", domain = "ETCDCTL_DISCOVERY_SRV";
+  for (const EndpointUse use : {kReadEach, kReadAny, kChange}) {
+    EXPECT_THAT(servers(use, {}, "example.com", domain), HasSubstr(domain));
+    EXPECT_THAT(servers(use, {}, "http://127.0.0.1:12379", listeners), HasSubstr(listeners));
+    EXPECT_EQ(servers(use, {}, "unix://a:1,http://0.0.0.0:2379", listeners), "http 127.0.0.1:2379");
+    EXPECT_EQ(servers(use, {"--endpoints=b:2"}, "example.com", domain), "http b:2");
   }
 }
 
