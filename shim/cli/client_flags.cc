@@ -35,8 +35,13 @@ absl::Status set_credentials(const client::Credentials& given, ClientFlags& out)
 
 }  // namespace
 
+std::string ClientFlags::with_scheme(const std::string& endpoint) const {
+  if (endpoint.find("://") != std::string::npos) return endpoint;
+  return (tls.ca_file.empty() && tls.cert_file.empty() ? "http://" : "https://") + endpoint;
+}
+
 absl::StatusOr<client::Target> ClientFlags::target(const std::string& endpoint) const {
-  KEELSON_ASSIGN_OR_RETURN(client::Target out, client::parse_target(endpoint, tls));
+  KEELSON_ASSIGN_OR_RETURN(client::Target out, client::parse_target(with_scheme(endpoint), tls));
   out.credentials = credentials;
   return out;
 }

@@ -18,6 +18,8 @@ struct ClientFlags {
   client::Credentials credentials;
   bool prompt = false;  // the password is still to be read: see password_prompt.h
 
+  // Makes a URL of HOST:PORT. As for etcdctl, that is https if there are TLS files.
+  std::string with_scheme(const std::string& endpoint) const;
   // Fails like client::parse_target().
   absl::StatusOr<client::Target> target(const std::string& endpoint) const;
 };

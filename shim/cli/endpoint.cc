@@ -50,12 +50,8 @@ absl::StatusOr<Endpoint> make_endpoint(std::string url, const FlagValues& flags,
     return Endpoint{std::move(url), std::move(target)};
   }
   const bool skip_verify = is_enabled(flags, "insecure-skip-tls-verify");
-  if (url.find("://") == std::string::npos) {
-    // etcdctl uses TLS if it has TLS settings.
-    const bool tls =
-        skip_verify || !(client_flags.tls.ca_file + client_flags.tls.cert_file).empty();
-    url.insert(0, tls ? "https://" : "http://");
-  }
+  if (skip_verify && url.find("://") == std::string::npos) url.insert(0, "https://");
+  url = client_flags.with_scheme(url);
   KEELSON_ASSIGN_OR_RETURN(target, client_flags.target(url));
   target.verify = !skip_verify;
   return Endpoint{std::move(url), std::move(target)};
