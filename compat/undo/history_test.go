@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"keelson/compat/harness"
 )
@@ -72,7 +73,7 @@ func TestHistoryOfRealObjects(t *testing.T) {
 		"deleted customresourcedefinition/caches.example.com, caches.example.com/a in shop"}
 	all := append([]string{"created namespace/shop", "created deployment/web in shop", "created secret/db in shop", "created caches.example.com/a in shop"}, later...)
 	for _, source := range []string{backups, snapshotOf(t, store), "--endpoints=" + store.ClientURL} {
-		changes := history(t, source, "-n", "shop", "--diff")
+		changes := history(t, source, "-n", "shop", "--diff", "--show-values")
 		expectChanges(t, changes, all...)
 		deployment, secret, cache := changes[4], changes[5], changes[6]
 		if deployment.Manager != "helm" || !strings.Contains(deployment.Diff, "-   replicas: 2\n+   replicas: 7\n") ||
@@ -121,7 +122,6 @@ func TestHistoryOfARunningServerSaysHowFarItReaches(t *testing.T) {
 	}
 }
 
-// The first values are in the backup as plaintext, and only a later change shows that they are confidential.
 func TestOutputToAFullDiskFails(t *testing.T) {
 	t.Parallel()
 	store, backups := startStore(t, harness.Native)
@@ -135,6 +135,7 @@ func TestOutputToAFullDiskFails(t *testing.T) {
 	}
 }
 
+// The first values are in the backup as plaintext, and only a later change shows that they are confidential.
 func TestDiffHidesWhatIsEncryptedLater(t *testing.T) {
 	t.Parallel()
 	store, backups := startStore(t, harness.Native)
@@ -158,11 +159,79 @@ func TestDiffHidesWhatIsEncryptedLater(t *testing.T) {
 		return harness.Expect(strings.Contains(output, "+ /public/") && !strings.Contains(output, "+ /private/"), "without a later change:\n%s", output)
 	})
 	awaitArchived(t, store, put("late"))
-	for _, flags := range [][]string{{backups}, {backups, "--encryption-config=" + keys}, {endpoints, "--encryption-config=" + keys}, {endpoints}} {
+	for _, flags := range [][]string{{backups}, {backups, "--encryption-config=" + keys}, {endpoints, "--encryption-config=" + keys, "--show-values"}, {endpoints}} {
 		output := keelson(t, "", append([]string{"history", "--diff"}, flags...)...).expect(t, 0, "the value is hidden").stdout
 		showsPublic := flags[len(flags)-1] != endpoints
 		if strings.Contains(output, "+ /private/") || strings.Contains(output, "+ /public/alate") != showsPublic {
 			t.Errorf("%v:\n%s", flags, output)
 		}
 	}
+}
+
+// --diff printed encrypted values from a plaintext snapshot, and from a server whose objects are not below /registry.
+func TestDiffHidesEncryptedValuesOfEverySource(t *testing.T) {
+	t.Parallel()
+	keys, otherKeys := filepath.Join(t.TempDir(), "keys.yaml"), filepath.Join(t.TempDir(), "other.yaml")
+	harness.Must(t, harness.WriteEncryptionConfig(keys, "resources: [configmaps]", "key"))
+	harness.Must(t, harness.WriteEncryptionConfig(otherKeys, "resources: [secrets]", "key"))
+	change := func(store *harness.Server) {
+		for i := range 2 {
+			for _, key := range []string{"/tenant/configmaps/shop/a", "/tenant/pods/shop/a"} {
+				awaitArchived(t, store, harness.MustValue(harness.Connect(t, store).Put(t.Context(), key, fmt.Sprint(key, i)))(t).Header.Revision)
+			}
+		}
+	}
+	expect := func(showsPod, showsConfigMap bool, flags ...string) {
+		t.Helper()
+		output := keelson(t, "", append([]string{"history", "--diff"}, flags...)...).expect(t, 0, "changed").stdout
+		if strings.Contains(output, "+ /tenant/pods") != showsPod || strings.Contains(output, "+ /tenant/configmaps") != showsConfigMap {
+			t.Errorf("%v:\n%s", flags, output)
+		}
+	}
+	for _, seals := range []bool{true, false} {
+		store, backups := startStore(t, harness.Native, "--encryption-config="+keys, "--encryption-prefix=/tenant", fmt.Sprint("--encryption-seal-snapshots=", seals))
+		change(store)
+		snapshot, endpoints := snapshotOf(t, store), "--endpoints="+store.ClientURL
+		for _, withKeys := range [][]string{nil, {"--encryption-config=" + keys}, {"--encryption-config=" + otherKeys}} {
+			expect(true, false, append(withKeys, backups)...)
+			expect(seals, false, append(withKeys, snapshot)...)
+			expect(false, false, append(withKeys, endpoints)...)
+		}
+		for _, source := range []string{backups, snapshot, endpoints} {
+			expect(true, false, source, "--show-values", "--encryption-config="+keys)
+		}
+	}
+	plain, _ := startStore(t, harness.Native)
+	change(plain)
+	expect(true, true, "--endpoints="+plain.ClientURL)
+	expect(true, true, snapshotOf(t, plain), "--show-values")
+}
+
+// The command that takes an undo back had the raw escape sequences and newlines of a name.
+func TestNamesStayText(t *testing.T) {
+	t.Parallel()
+	const name = "a\x1b[2J\nb'$(c)\u009b\u202e"
+	const key = "/registry/roles/shop/" + name
+	store, backups := startStore(t, harness.Native)
+	client, endpoints := harness.Connect(t, store), "--endpoints="+store.ClientURL
+	harness.MustValue(client.Put(t.Context(), "/registry/namespaces/shop", `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"uid": "1"}}`))(t)
+	revision := harness.MustValue(client.Put(t.Context(), key, `{"apiVersion": "v1", "kind": "Role", "metadata": {"uid": "2"}}`))(t).Header.Revision
+	awaitArchived(t, store, harness.MustValue(client.Delete(t.Context(), key))(t).Header.Revision)
+	var last result
+	for _, arguments := range [][]string{
+		{"history", backups}, {"inspect"}, {"restore", backups, "--only-key=" + key},
+		{"restore", backups, "--prefix=/", "--dry-run", fmt.Sprint("--to-revision=", revision)},
+		{"undo", "pod/" + name}, {"undo", "role/" + name, "-n", "shop", "--controllers-stopped", "--dry-run", "--output=json"},
+		{"undo", "role/" + name, "-n", "shop", "--controllers-stopped", "--yes"},
+	} {
+		last = keelson(t, "", append(arguments, endpoints)...)
+		output := last.stdout + last.stderr
+		isRaw := func(r rune) bool { return r != '\n' && unicode.In(r, unicode.Cc, unicode.Bidi_Control) }
+		if !strings.Contains(output, "[2J") || strings.ContainsFunc(output, isRaw) || strings.Contains(output, "\nb'") {
+			t.Errorf("%q prints %q", arguments, output)
+		}
+	}
+	_, command, _ := strings.Cut(last.stdout, "To take this undo back:\n")
+	word := harness.MustValue(exec.Command("bash", "-c", `kubectl() { printf %s "$2"; };`+command).Output())(t)
+	harness.Must(t, harness.Expect(strings.HasSuffix(string(word), "/"+name), "%q passes %q", command, word))
 }

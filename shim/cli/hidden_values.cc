@@ -10,6 +10,8 @@ namespace keelson::cli {
 
 namespace {
 
+constexpr char kAnyRoot[] = "/any-root";
+
 std::string_view directory_of_key(std::string_view key) {
   return key.substr(0, key.rfind('/') + 1);
 }
@@ -19,10 +21,16 @@ bool console_hides(std::string_view key, std::string_view value) {
   return !console::reason_to_hide(kNoKeys, key, value, "").empty();
 }
 
-}  // namespace
+// The server's --encryption-prefix is not known here, so a resource counts under every root.
+bool lists_under_any_root(const crypt::Configuration& keys, std::string_view key) {
+  if (keys.lists_key_for(key)) return true;
+  for (size_t slash = key.find('/'); slash != key.npos; slash = key.find('/', slash + 1)) {
+    if (keys.lists_key_for(std::string(kAnyRoot).append(key.substr(slash)))) return true;
+  }
+  return false;
+}
 
-// The etcd API does not tell which values a server encrypts.
-absl::Status HiddenValues::ask_server(const client::Target& target) {
+absl::StatusOr<bool> server_may_encrypt(const client::Target& target) {
   constexpr base::Duration kTimeout = std::chrono::minutes(10);  // it reads all its data
   KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, kTimeout));
   EncryptionStatusResponse response;
@@ -30,24 +38,32 @@ absl::Status HiddenValues::ask_server(const client::Target& target) {
     return Encryption::Stub(connection->channel()).Status(context, {}, &response);
   });
   const bool is_etcd = absl::IsUnimplemented(status);
-  hides_all_ = !is_etcd && !(status.ok() && response.disabled());
-  if (hides_all_) {
-    print_message(
-        "note: all values are hidden, because the server may encrypt some. To see the others, pass "
-        "its --encryption-config");
-  }
-  return absl::OkStatus();
+  return !is_etcd && !(status.ok() && response.disabled());
 }
+
+// --encryption-config does not settle that: the file may be older than the store's, or a tenant's.
+absl::StatusOr<bool> may_have_unmarked_secrets(PastSource source, PastAccess& access) {
+  if (access.past().shows_encryption()) return false;
+  return source == PastSource::kServer ? server_may_encrypt(access.target()) : true;
+}
+
+}  // namespace
 
 absl::Status HiddenValues::find(const FlagValues& flags, PastSource source, PastAccess& access,
                                 const undo::HistoryOptions& options) {
+  if (!flags.boolean("show-values")) {
+    KEELSON_ASSIGN_OR_RETURN(hides_all_, may_have_unmarked_secrets(source, access));
+  }
+  if (hides_all_) {
+    print_message("note: all values are hidden, because " + access.past().name() +
+                  " does not tell which of them are encrypted at rest. Pass --backup-url instead, "
+                  "or --show-values, which still hides what an --encryption-config lists");
+    return absl::OkStatus();
+  }
   if (flags.is_set("encryption-config")) {
-    KEELSON_ASSIGN_OR_RETURN(
-        store_keys_,
-        read_configuration_flag(flags, "encryption-config", flags.text("encryption-prefix"),
-                                access.backups().runtime().parts().files));
-  } else if (source == PastSource::kServer) {
-    KEELSON_RETURN_IF_ERROR(ask_server(access.target()));
+    KEELSON_ASSIGN_OR_RETURN(store_keys_,
+                             read_configuration_flag(flags, "encryption-config", kAnyRoot,
+                                                     access.backups().runtime().parts().files));
   }
   const undo::KeyFilter is_selected = [&](auto key) { return options.selection.matches(key); };
   const auto inspect = [&](const undo::Change& change) {
@@ -64,13 +80,13 @@ absl::Status HiddenValues::find(const FlagValues& flags, PastSource source, Past
     KEELSON_RETURN_IF_ERROR(access.past().read_changes(span, is_selected, inspect));
   }
   // The start of encryption changes no key, but is followed by a full backup.
-  if (store_keys_ || spans.size() == 1) return absl::OkStatus();
+  if (spans.size() == 1) return absl::OkStatus();
   return access.past().read_base(spans.back(), is_selected, inspect);
 }
 
 bool HiddenValues::hides(const undo::Row& row) const {
   if (hides_all_ || directories_.contains(directory_of_key(row.key))) return true;
-  if (store_keys_ && store_keys_->lists_key_for(row.key)) return true;
+  if (store_keys_ && lists_under_any_root(*store_keys_, row.key)) return true;
   return console_hides(row.key, *row.old_value) || console_hides(row.key, *row.new_value);
 }
 

@@ -1,4 +1,5 @@
-// Which values `keelson history --diff` hides: those that the console hides. Main thread only.
+// Which values `keelson history --diff` hides: those that the console hides, and all if the source
+// does not tell which those are. Main thread only.
 #pragma once
 
 #include <optional>
@@ -21,8 +22,6 @@ class HiddenValues {
   bool hides(const undo::Row& row) const;
 
  private:
-  absl::Status ask_server(const client::Target& target);
-
   bool hides_all_ = false;
   std::optional<crypt::Configuration> store_keys_;
   // Not keys, whose number would grow with the changes.

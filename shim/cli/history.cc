@@ -77,7 +77,8 @@ class HistoryPrinter {
   }
 
   std::string diff_text(const undo::Row& row) const {
-    if (hidden_.hides(row)) return "    (the value is hidden: it is a Secret, or encrypted)\n";
+    if (hidden_.hides(row))
+      return "    (the value is hidden: it is a Secret, or may be encrypted)\n";
     const std::string diff = diff_values(*row.old_value, *row.new_value);
     std::string out;
     for (const std::string_view line : base::split(diff, '\n')) {

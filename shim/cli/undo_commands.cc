@@ -19,6 +19,10 @@ constexpr Flag kHistoryFlags[] = {
     {"since", "TIME", "Only changes from this time on. It is an age such as 2h, or RFC 3339."},
     {"until", "TIME", "Only changes up to this time. It is written like --since."},
     {"diff", "", "Show what has changed, except in Secrets and encrypted values."},
+    {"show-values", "",
+     "With --diff, show the values of a plaintext snapshot or of a server that encrypts, although "
+     "neither tells which are encrypted at rest. Secrets, and what --encryption-config lists, stay "
+     "hidden."},
     {"all", "", "Also list Leases, Events and changes of status alone, and group nothing."},
     kBackupUrl,
     kTimeline,

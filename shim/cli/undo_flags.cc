@@ -54,6 +54,8 @@ absl::StatusOr<std::string> namespace_of_objects(const FlagValues& flags,
 
 absl::StatusOr<undo::HistoryOptions> parse_history_flags(const FlagValues& flags, absl::Time now) {
   KEELSON_RETURN_IF_ERROR(reject_empty_values(flags, {"namespace", "resource", "name", "prefix"}));
+  if (flags.boolean("show-values") && !flags.boolean("diff"))
+    return usage_error("--show-values requires --diff");
   undo::HistoryOptions out{
       .selection = {storage_root(flags), flags.all("namespace"), flags.all("resource"),
                     flags.all("name"), flags.all("prefix")},

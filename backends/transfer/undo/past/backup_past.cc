@@ -16,6 +16,7 @@ class BackupPast final : public Past {
       : reader_(reader), options_(std::move(options)) {}
 
   std::string name() const override { return "the backup"; }
+  bool shows_encryption() const override { return true; }
 
   absl::StatusOr<std::vector<Span>> list_spans(std::vector<std::string>& notes) override {
     KEELSON_ASSIGN_OR_RETURN(const std::vector<backup::Timeline> timelines,

@@ -58,6 +58,9 @@ class ChangeSource {
 
 class Past : public ChangeSource {
  public:
+  // Whether Change::encrypted_at_rest can be trusted. A plaintext snapshot may be that of a store
+  // that encrypts, and the etcd API does not tell.
+  virtual bool shows_encryption() const = 0;
   // Fills an empty state with the keys at the target, and reports that point. Fails if the source
   // does not reach it, or one of those values cannot be decrypted.
   virtual absl::Status load(const backup::Target& target, const KeyFilter& filter,

@@ -52,6 +52,7 @@ class ServerPast final : public Past {
   ServerPast(Server& server, std::string prefix) : server_(server), prefix_(std::move(prefix)) {}
 
   std::string name() const override { return "the server's history"; }
+  bool shows_encryption() const override { return false; }
 
   absl::StatusOr<std::vector<Span>> list_spans(std::vector<std::string>&) override {
     KEELSON_ASSIGN_OR_RETURN(const Revision last, server_.revision(any_key()));

@@ -42,6 +42,7 @@ class SnapshotPast final : public Past {
   }
 
   std::string name() const override { return "the snapshot"; }
+  bool shows_encryption() const override { return !keyring_.seeds.empty(); }
 
   absl::StatusOr<std::vector<Span>> list_spans(std::vector<std::string>&) override {
     return std::vector{span_};
