@@ -14,6 +14,8 @@
 #include "api/base/status.h"
 
 namespace etcdserverpb {
+class AlarmRequest;
+class AlarmResponse;
 class AuthStatusRequest;
 class AuthStatusResponse;
 class CompactionRequest;
@@ -105,6 +107,7 @@ class Channel {
   virtual absl::Status call(const etcdserverpb::LeaseLeasesRequest&,
                             etcdserverpb::LeaseLeasesResponse&) = 0;
   virtual absl::Status call(const etcdserverpb::HashKVRequest&, etcdserverpb::HashKVResponse&) = 0;
+  virtual absl::Status call(const etcdserverpb::AlarmRequest&, etcdserverpb::AlarmResponse&) = 0;
   virtual absl::Status call(const etcdserverpb::AuthStatusRequest&,
                             etcdserverpb::AuthStatusResponse&) = 0;
   // Keelson's own, so etcd responds Unimplemented.

@@ -57,6 +57,7 @@ constexpr Flag kRestoreFlags[] = {
     kBackupPrefix,
     {"prefix", "PREFIX",
      "Write the keys with this prefix into the running server. May be repeated."},
+    {"match-longer-names", "", "Let a --prefix such as /shop also select the keys of /shop-eu."},
     {"only-key", "KEY", "Write exactly this key into the running server. May be repeated."},
     {"namespace", "NAME",
      "Write this Kubernetes namespace and all its objects into the running server. May be "
@@ -69,6 +70,7 @@ constexpr Flag kRestoreFlags[] = {
     kSnapshotFile,
     kSkipHashCheck,
     kApiServerKeys,
+    kApiServerHasKey,
     kEndpointsToChange,
     kEndpoint,
     kWriteOut,
@@ -134,8 +136,8 @@ constexpr Command kBackupCommands[] = {
          "encrypted in the new store.\n"
          "With --prefix, --only-key or --namespace, creates or replaces keys in a running server, "
          "and deletes none without --prune. It skips the writes that would destroy a live "
-         "Kubernetes object or volume, and then exits with 1. It does not pause Kubernetes' "
-         "controllers, as `keelson undo` does.\n"
+         "Kubernetes object or volume, and then exits with 1. It leaves a key with a live lease to "
+         "its holder. It does not pause Kubernetes' controllers, as `keelson undo` does.\n"
          "STORE is one of:",
      .terms = kRestoreStores,
      .flags = kRestoreFlags,

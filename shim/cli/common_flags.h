@@ -90,6 +90,10 @@ inline constexpr Flag kSnapshotFile = {
 inline constexpr Flag kApiServerKeys = {
     "encryption-provider-config", "FILE",
     "kube-apiserver's EncryptionConfiguration, to read the objects that it has encrypted."};
+inline constexpr Flag kApiServerHasKey = {
+    "api-server-has-key", "KEY",
+    "Write the values that kube-apiserver has encrypted with this key, such as "
+    "kms:v2:vault:key-7, without proof that it can still decrypt them. May be repeated."};
 
 // For a command that calls endpoint_target().
 inline constexpr Flag kEndpointFlags[] = {

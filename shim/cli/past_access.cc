@@ -33,6 +33,8 @@ std::string connection_flags(const FlagValues& flags) {
         "etcd-prefix", "endpoints", "endpoint", "cacert", "cert", "key", "controllers-stopped"}) {
     if (flags.is_set(name)) out += base::shell_flag(name, flags.text(name));
   }
+  for (const std::string& key : flags.all("api-server-has-key"))
+    out += base::shell_flag("api-server-has-key", key);
   const std::string user = flags.text("user");
   if (!user.empty()) out += base::shell_flag("user", user.substr(0, user.find(':')));
   return out;
@@ -65,7 +67,12 @@ absl::Status PastAccess::open(const FlagValues& flags, const Options& options) {
                              read_configuration_flag(flags, "encryption-provider-config",
                                                      storage_root(flags), parts.files));
   }
-  values_.emplace(api_server_keys_ ? &*api_server_keys_ : nullptr);
+  std::vector<std::string> confirmed_keys;
+  if (flags.is_set("api-server-has-key")) {
+    KEELSON_RETURN_IF_ERROR(reject_empty_values(flags, {"api-server-has-key"}));
+    confirmed_keys = flags.all("api-server-has-key");
+  }
+  values_.emplace(api_server_keys_ ? &*api_server_keys_ : nullptr, std::move(confirmed_keys));
   return open_past(flags, options);
 }
 

@@ -110,7 +110,7 @@ absl::StatusOr<undo::KeyOptions> parse_key_options(const FlagValues& values) {
   undo::KeyOptions out{values.all("prefix"),      values.all("only-key"),
                        values.all("namespace"),   storage_root(values),
                        values.boolean("dry-run"), values.boolean("skip-existing"),
-                       values.boolean("prune")};
+                       values.boolean("prune"),   values.boolean("match-longer-names")};
   if (out.prune && out.prefixes.empty() && out.namespaces.empty())
     return usage_error("--prune requires --prefix or --namespace");
   if (out.prune && out.skip_existing)
@@ -171,9 +171,9 @@ absl::StatusOr<RestoreFlags> parse_restore_flags(const FlagValues& values,
   KEELSON_RETURN_IF_ERROR(reject_flags(values, {"snapshot"},
                                        "requires --prefix, --only-key or --namespace; `keelson "
                                        "migrate` creates a store from a snapshot"));
-  KEELSON_RETURN_IF_ERROR(
-      reject_flags(values, {"dry-run", "skip-existing", "prune", "endpoint", "endpoints"},
-                   "requires --prefix, --only-key or --namespace"));
+  KEELSON_RETURN_IF_ERROR(reject_flags(
+      values, {"dry-run", "skip-existing", "prune", "match-longer-names", "endpoint", "endpoints"},
+      "requires --prefix, --only-key or --namespace"));
   KEELSON_ASSIGN_OR_RETURN(out.destination, parse_restore_destination(values, environment));
   if (values.is_set("bump-revision")) {
     KEELSON_ASSIGN_OR_RETURN(out.source.bump, parse_count(values, "bump-revision", 0));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "api/base/utf8.h"
 #include "backends/transfer/undo/live/key_checks.h"
+#include "backends/transfer/undo/plan/restore_plan.h"
 #include "shim/cli/json_text.h"
 #include "shim/cli/output.h"
 #include "shim/cli/plan_report.h"
@@ -58,17 +59,6 @@ class KeyReport {
   nlohmann::ordered_json keys_ = nlohmann::ordered_json::array();
 };
 
-void warn_about_siblings(const std::string& prefix, const undo::Entries& selected) {
-  if (prefix.ends_with('/') || !selected.contains(prefix)) return;
-  const auto sibling = std::ranges::find_if(selected, [&](const auto& each) {
-    const std::string& key = each.first;
-    return key.starts_with(prefix) && key.size() > prefix.size() && key[prefix.size()] != '/';
-  });
-  if (sibling == selected.end()) return;
-  print_message("warning: --prefix also matches " + base::printable(sibling->first) +
-                "; --only-key selects one key");
-}
-
 bool changes_objects(const undo::States& states, const undo::Plan& plan) {
   return std::ranges::any_of(plan.steps, [&](const undo::Step& step) {
     const undo::Entries& entries = step.writes_value() ? states.past : states.live;
@@ -76,7 +66,7 @@ bool changes_objects(const undo::States& states, const undo::Plan& plan) {
   });
 }
 
-// Checks what can be known before the first write.
+// Does all that precedes the write of the first key.
 absl::Status prepare_keys(undo::KeyRestore& restore, const migrate::State& state,
                           undo::Server& server, backup::RestoreReport& point) {
   std::vector<std::string> warnings;
@@ -86,9 +76,10 @@ absl::Status prepare_keys(undo::KeyRestore& restore, const migrate::State& state
       const std::string lower,
       undo::revision_warning(point.revision, states.past.begin()->first, server));
   if (!lower.empty()) warnings.push_back(lower);
-  KEELSON_ASSIGN_OR_RETURN(const std::string unchecked,
-                           undo::check_quotas(state, restore.plan(), true, server));
-  if (!unchecked.empty()) warnings.push_back(unchecked);
+  KEELSON_RETURN_IF_ERROR(undo::check_store_takes(state, restore.plan(),
+                                                  {.removals_make_room = true}, server, warnings));
+  if (std::string unreserved = restore.reserve_ports(); !unreserved.empty())
+    warnings.push_back(std::move(unreserved));
   if (changes_objects(states, restore.plan())) {
     warnings.emplace_back(
         "Kubernetes' controllers keep running, and may double or delete these objects; `keelson "
@@ -96,7 +87,7 @@ absl::Status prepare_keys(undo::KeyRestore& restore, const migrate::State& state
   }
   for (const std::string& warning : warnings) print_message("warning: " + warning);
   print_findings(states, restore.plan().findings,
-                 "to replace such an object all the same, add its key as --only-key");
+                 "to write such a key all the same, add it as --only-key");
   point.notes.insert(point.notes.end(), warnings.begin(), warnings.end());
   for (const undo::Finding& each : restore.plan().findings)
     point.notes.push_back(each.text(states));
@@ -117,15 +108,10 @@ absl::Status restore_keys(const RestoreFlags& flags, PastAccess& access, bool js
   for (const std::string& note : point.notes) print_message("note: " + note);
   undo::KeyRestore restore(options, *state, access.values(), access.server());
   KEELSON_RETURN_IF_ERROR(prepare_keys(restore, *state, access.server(), point));
-  for (const std::string& prefix : options.prefixes)
-    warn_about_siblings(prefix, restore.states().past);
   KeyReport report(json, options, restore.plan().unchanged);
   KEELSON_RETURN_IF_ERROR(restore.run(std::bind_front(&KeyReport::add, &report)));
   KEELSON_RETURN_IF_ERROR(report.finish(point));
-  // A Lease that has moved on is as it should be.
-  const auto refused = std::ranges::count_if(restore.plan().findings, [](const auto& finding) {
-    return finding.left_out && finding.hazard != undo::Hazard::kLeaderLease;
-  });
+  const auto refused = std::ranges::count_if(restore.plan().findings, undo::fails_restore);
   if (refused == 0) return absl::OkStatus();
   flush_results();
   return absl::FailedPreconditionError(

@@ -121,7 +121,9 @@ class UndoRun {
 
   absl::Status carry_out() {
     if (job_.plan().steps.empty()) return verdict();
-    const absl::Status ready = job_.check_ready();
+    KEELSON_RETURN_IF_ERROR(job_.check_store());
+    // An operator who has to stop the controllers does so after the dry run.
+    const absl::Status ready = job_.check_controllers();
     if (flags_.boolean("dry-run")) {
       if (!ready.ok()) tell("warning: " + base::error_text(ready));
       show("Dry run: nothing was written.\n");
@@ -132,7 +134,9 @@ class UndoRun {
       if (!controllers_stopped_) tell("This pauses and restarts kube-controller-manager.");
       if (!operator_agrees())
         return absl::CancelledError("nothing was written; answer y, or pass --yes");
-      KEELSON_RETURN_IF_ERROR(job_.check_ready());  // the answer may have taken hours
+      // The answer may have taken hours.
+      KEELSON_RETURN_IF_ERROR(job_.check_store());
+      KEELSON_RETURN_IF_ERROR(job_.check_controllers());
     }
     if (const absl::Status written = job_.write([this] { show_additions(); }, outcome_);
         !written.ok()) {

@@ -65,6 +65,7 @@ constexpr Flag kUndoFlags[] = {
     kBackupKeys,
     kBackupPrefix,
     kApiServerKeys,
+    kApiServerHasKey,
     kEtcdPrefix,
     kEndpointsToChange,
     kEndpoint,

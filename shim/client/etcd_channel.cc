@@ -66,6 +66,9 @@ class EtcdChannel final : public model::Channel {
   absl::Status call(const pb::HashKVRequest& in, pb::HashKVResponse& out) override {
     return connection_->call([&](auto* context) { return maintenance_.HashKV(context, in, &out); });
   }
+  absl::Status call(const pb::AlarmRequest& in, pb::AlarmResponse& out) override {
+    return connection_->call([&](auto* context) { return maintenance_.Alarm(context, in, &out); });
+  }
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return connection_->call([&](auto* context) { return auth_.AuthStatus(context, in, &out); });
   }

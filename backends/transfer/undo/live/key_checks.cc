@@ -104,14 +104,49 @@ absl::Status forecast_quotas(const migrate::State& past, const Plan& plan, bool 
   return forecast.status();
 }
 
+absl::StatusOr<etcdserverpb::AlarmResponse> list_alarms(Server& server) {
+  KEELSON_ASSIGN_OR_RETURN(model::Channel* const channel, server.channel());
+  etcdserverpb::AlarmResponse out;
+  KEELSON_RETURN_IF_ERROR(channel->call(etcdserverpb::AlarmRequest(), out));
+  return out;
+}
+
+// NOSPACE lets deletions through.
+absl::Status judge_alarms(const etcdserverpb::AlarmResponse& active, bool has_puts) {
+  for (const etcdserverpb::AlarmMember& each : active.alarms()) {
+    if (each.alarm() == etcdserverpb::CORRUPT) {
+      return absl::FailedPreconditionError(
+          "the store has the CORRUPT alarm, and takes no writes; nothing was written: see "
+          "disaster_recovery.md");
+    }
+    if (each.alarm() == etcdserverpb::NOSPACE && has_puts) {
+      return absl::ResourceExhaustedError(
+          "the store has the NOSPACE alarm (database space exceeded); nothing was written: make "
+          "room, and repeat the command once the alarm is cleared");
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
-absl::StatusOr<std::string> check_quotas(const migrate::State& past, const Plan& plan,
-                                         bool removals_make_room, Server& server) {
-  const absl::Status fits = forecast_quotas(past, plan, removals_make_room, server);
+absl::Status check_store_takes(const migrate::State& past, const Plan& plan, WriteStyle style,
+                               Server& server, std::vector<std::string>& warnings) {
+  const auto is_skip = [](const Step& step) { return step.action == Action::kSkip; };
+  if (std::ranges::all_of(plan.steps, is_skip)) return absl::OkStatus();
+  const bool has_puts = style.takes_lease || std::ranges::any_of(plan.steps, &Step::writes_value);
+  // A user who may write these keys need not be root, so either question may be refused.
+  const absl::StatusOr<etcdserverpb::AlarmResponse> alarms = list_alarms(server);
+  if (alarms.ok()) {
+    KEELSON_RETURN_IF_ERROR(judge_alarms(*alarms, has_puts));
+  } else {
+    warnings.push_back("the alarms were not checked: " + base::error_text(alarms.status()));
+  }
+  absl::Status fits = forecast_quotas(past, plan, style.removals_make_room, server);
   if (absl::IsResourceExhausted(fits)) return fits;
-  // A user who may write these keys need not be root.
-  return fits.ok() ? "" : "the prefix quotas were not checked: " + base::error_text(fits);
+  if (!fits.ok())
+    warnings.push_back("the prefix quotas were not checked: " + base::error_text(fits));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> revision_warning(Revision point, const std::string& key,

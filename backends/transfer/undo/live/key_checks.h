@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "backends/transfer/migrate/state.h"
 #include "backends/transfer/undo/live/server.h"
@@ -9,11 +10,15 @@
 
 namespace keelson::undo {
 
-// ResourceExhausted if a prefix quota would stop the plan halfway, as the server is now. Returns a
-// warning if that cannot be checked, or else "". With `removals_make_room`, the plan's removals
-// count before its writes.
-absl::StatusOr<std::string> check_quotas(const migrate::State& past, const Plan& plan,
-                                         bool removals_make_room, Server& server);
+struct WriteStyle {
+  bool removals_make_room = false;  // they come before a write that a quota would stop
+  bool takes_lease = false;         // that of the controllers, which is a put
+};
+
+// Fails if an alarm or a prefix quota would stop the plan, as the server is now. `warnings`
+// receives what could not be checked.
+absl::Status check_store_takes(const migrate::State& past, const Plan& plan, WriteStyle style,
+                               Server& server, std::vector<std::string>& warnings);
 
 // A warning if the server's revision is below that of the restore point, or else "". `key` is one
 // that the caller may read.

@@ -7,8 +7,10 @@
 #include "absl/strings/match.h"
 #include "api/base/utf8.h"
 #include "api/kubernetes/keys.h"
+#include "backends/transfer/undo/live/port_reservation.h"
 #include "backends/transfer/undo/live/states.h"
 #include "backends/transfer/undo/live/step_writer.h"
+#include "backends/transfer/undo/plan/neighbours.h"
 #include "backends/transfer/undo/plan/restore_plan.h"
 
 namespace keelson::undo {
@@ -36,6 +38,12 @@ absl::Status KeyRestore::check_selection() const {
     const auto first = past_.lower_bound(prefix);
     if (first == past_.end() || !first->first.starts_with(prefix))
       return lacks("key with this prefix (" + base::printable(prefix) + ")");
+    const std::string_view neighbour = find_neighbour(past_, prefix);
+    if (neighbour.empty() || options_.match_longer_names) continue;
+    return absl::FailedPreconditionError(
+        "the prefix " + base::printable(prefix) + " also matches " + base::printable(neighbour) +
+        "; nothing was written: end it with a slash, use --only-key for one key, or add "
+        "--match-longer-names");
   }
   for (const std::string& key : options_.keys) {
     if (!past_.contains(key)) return lacks("key " + base::printable(key));
@@ -89,7 +97,7 @@ absl::Status KeyRestore::read_surroundings() {
         server_, values_, {{root, model::prefix_end(root)}, surrounds}, with_surroundings));
     live_ = std::move(with_surroundings);
   }
-  return mark_retired_keys(server_, values_, options_.etcd_prefix, live_, past_);
+  return absl::OkStatus();
 }
 
 absl::Status KeyRestore::prepare(std::vector<std::string>& warnings) {
@@ -102,6 +110,7 @@ absl::Status KeyRestore::prepare(std::vector<std::string>& warnings) {
     warnings.push_back("owners, volumes and addresses outside the selection cannot be read: " +
                        base::error_text(surroundings));
   }
+  KEELSON_RETURN_IF_ERROR(find_readability(server_, values_, options_.etcd_prefix, live_, past_));
   RestoreRequest request;
   request.named = {options_.keys.begin(), options_.keys.end()};
   request.skip_existing = options_.skip_existing;
@@ -116,6 +125,10 @@ absl::Status KeyRestore::prepare(std::vector<std::string>& warnings) {
   }
   plan_ = plan_restore(states(), request);
   return absl::OkStatus();
+}
+
+std::string KeyRestore::reserve_ports() {
+  return options_.dry_run ? "" : reserve_node_ports(states(), plan_, values_, server_);
 }
 
 absl::StatusOr<KeyOutcome> KeyRestore::perform(const Step& step) {

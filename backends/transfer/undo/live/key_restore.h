@@ -19,8 +19,9 @@ struct KeyOptions {
   std::vector<std::string> namespaces;  // of Kubernetes, with their objects
   std::string etcd_prefix;              // kube-apiserver's, from kubernetes::storage_root()
   bool dry_run = false;
-  bool skip_existing = false;  // only create the keys that are missing
-  bool prune = false;          // also delete the selected keys that the backup lacks
+  bool skip_existing = false;       // only create the keys that are missing
+  bool prune = false;               // also delete the selected keys that the backup lacks
+  bool match_longer_names = false;  // a prefix may have neighbours; see find_neighbour()
 
   bool selects(std::string_view key) const;
 };
@@ -41,13 +42,15 @@ class KeyRestore {
              Server& server)
       : options_(options), state_(past), values_(values), server_(server) {}
 
-  // Reads both states and makes the plan. NotFound if a selection has no key. `warnings` receives
-  // what could not be checked.
+  // Reads both states and makes the plan. NotFound if a selection has no key, and
+  // FailedPrecondition if a prefix has a neighbour. `warnings` receives what could not be checked.
   absl::Status prepare(std::vector<std::string>& warnings);
 
   // The following REQUIRE: prepare() succeeded.
   States states() const { return {past_, live_, options_.etcd_prefix}; }
   const Plan& plan() const { return plan_; }
+  // Call it before run(). Returns the warning of reserve_node_ports().
+  std::string reserve_ports();
   // Deletes last, so a restore that stops halfway has removed nothing. Only a full prefix quota
   // makes it delete earlier, and no more than the next write needs. Reports no kUnchanged.
   absl::Status run(absl::FunctionRef<void(std::string_view key, KeyOutcome)> report);

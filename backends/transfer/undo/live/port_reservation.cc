@@ -1,5 +1,6 @@
 #include "backends/transfer/undo/live/port_reservation.h"
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -10,12 +11,16 @@
 namespace keelson::undo {
 namespace {
 
-std::vector<int64_t> node_ports_of(const States& states, const Plan& plan) {
-  std::vector<int64_t> out;
+// By the key of their cluster's bitmap.
+std::map<std::string, std::vector<int64_t>> node_ports_of(const States& states, const Plan& plan) {
+  std::map<std::string, std::vector<int64_t>> out;
   for (const Step& step : plan.steps) {
-    if (!step.writes_value()) continue;
-    if (const auto& object = states.past.at(step.key).object; object != nullptr)
-      out.insert(out.end(), object->node_ports.begin(), object->node_ports.end());
+    const std::optional<kubernetes::ObjectKey> place = states.parse(step.key);
+    if (!step.writes_value() || !place) continue;
+    const auto& object = states.past.at(step.key).object;
+    if (object == nullptr) continue;
+    for (const int64_t port : object->node_ports)
+      out[std::string(place->root).append(kubernetes::kNodePortsKey)].push_back(port);
   }
   return out;
 }
@@ -27,7 +32,7 @@ absl::StatusOr<bool> try_to_reserve(const std::string& key, const std::vector<in
   get.set_key(key);
   etcdserverpb::RangeResponse found;
   KEELSON_RETURN_IF_ERROR(server.call(get, found));
-  if (found.kvs().empty()) return absl::FailedPreconditionError(key + " does not exist");
+  if (found.kvs().empty()) return true;  // kube-apiserver makes it from the Services when it starts
   const mvccpb::KeyValue& kv = found.kvs(0);
   std::string buffer;
   const std::string_view before = values.plaintext(key, kv.value(), buffer).value_or("");
@@ -47,19 +52,27 @@ absl::StatusOr<bool> try_to_reserve(const std::string& key, const std::vector<in
   return response.succeeded();
 }
 
-}  // namespace
-
-absl::Status reserve_node_ports(const States& states, const Plan& plan, const ValueReader& values,
-                                Server& server) {
+absl::Status reserve(const std::string& key, const std::vector<int64_t>& ports,
+                     const ValueReader& values, Server& server) {
   constexpr int kAttempts = 10;
-  const std::vector<int64_t> ports = node_ports_of(states, plan);
-  if (ports.empty()) return absl::OkStatus();
-  const std::string key = states.root + std::string(kubernetes::kNodePortsKey);
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     KEELSON_ASSIGN_OR_RETURN(const bool is_reserved, try_to_reserve(key, ports, values, server));
     if (is_reserved) return absl::OkStatus();
   }
   return absl::AbortedError(key + " keeps changing");
+}
+
+}  // namespace
+
+std::string reserve_node_ports(const States& states, const Plan& plan, const ValueReader& values,
+                               Server& server) {
+  absl::Status status;
+  for (const auto& [key, ports] : node_ports_of(states, plan))
+    status.Update(reserve(key, ports, values, server));
+  if (status.ok()) return "";
+  return "create no other Service with a node port for three minutes. Those of the plan were not "
+         "reserved: " +
+         base::error_text(status);
 }
 
 }  // namespace keelson::undo

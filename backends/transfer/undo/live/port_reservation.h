@@ -3,13 +3,15 @@
 // whose Service is never written is freed by those repairs. Blocks; one thread.
 #pragma once
 
+#include <string>
+
 #include "backends/transfer/undo/live/server.h"
 #include "backends/transfer/undo/plan/plan.h"
 
 namespace keelson::undo {
 
-// Does nothing if the plan writes no node port. FailedPrecondition if the bitmap cannot be read.
-absl::Status reserve_node_ports(const States& states, const Plan& plan, const ValueReader& values,
-                                Server& server);
+// Does nothing if the plan writes no node port. Returns a warning if it fails, or else "".
+std::string reserve_node_ports(const States& states, const Plan& plan, const ValueReader& values,
+                               Server& server);
 
 }  // namespace keelson::undo

@@ -15,10 +15,6 @@ constexpr base::Duration kRepeatAfter = std::chrono::milliseconds(200);
 // A page of the largest values that etcd accepts still fits into a response.
 constexpr int64_t kKeysPerPage = 5000, kValuesPerPage = 100;
 
-model::KeyValue view_of(const mvccpb::KeyValue& kv) {
-  return {kv.key(), kv.value(), kv.create_revision(), kv.mod_revision(), kv.version(), kv.lease()};
-}
-
 etcdserverpb::RangeRequest page_request(model::KeyRange range, Revision revision, int64_t limit) {
   etcdserverpb::RangeRequest out;
   out.set_key(range.key.empty() ? std::string(1, '\0') : std::string(range.key));
@@ -29,6 +25,10 @@ etcdserverpb::RangeRequest page_request(model::KeyRange range, Revision revision
 }
 
 }  // namespace
+
+model::KeyValue view_of(const mvccpb::KeyValue& kv) {
+  return {kv.key(), kv.value(), kv.create_revision(), kv.mod_revision(), kv.version(), kv.lease()};
+}
 
 Server Server::duplicate() const {
   Server out(dial_, clock_);

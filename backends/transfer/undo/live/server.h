@@ -11,7 +11,14 @@
 #include "api/model/key_range.h"
 #include "api/model/key_value.h"
 
+namespace mvccpb {
+class KeyValue;
+}  // namespace mvccpb
+
 namespace keelson::undo {
+
+// The result points into `kv`.
+model::KeyValue view_of(const mvccpb::KeyValue& kv);
 
 // The calls block, and fail like those of model::Channel. One thread at a time.
 class Server {

@@ -5,22 +5,29 @@
 #include <utility>
 
 #include "api/kubernetes/objects/object_key.h"
+#include "backends/transfer/undo/plan/readability.h"
 
 namespace keelson::undo {
 namespace {
 
-absl::StatusOr<Readability> find_readability(Server& server, const std::string& resource_prefix,
-                                             const std::string& api_server_key) {
-  bool has_objects = false, is_in_use = false;
-  KEELSON_RETURN_IF_ERROR(server.read_keys(
-      {resource_prefix, model::prefix_end(resource_prefix)}, 0, [](const auto&) { return true; },
+// Reads the resource until it has found what there is to find.
+absl::StatusOr<ResourceSample> sample_resource(Server& server, const ValueReader& values,
+                                               const std::string& prefix, const Entry& past) {
+  const bool needs_key =
+      values.api_server_keys() == nullptr || encryption_of(past) == Encryption::kKmsWithId;
+  ResourceSample out;
+  const absl::Status status = server.read_keys(
+      {prefix, model::prefix_end(prefix)}, 0, [](const auto&) { return true; },
       [&](const model::KeyValue& kv) {
-        has_objects = true;
-        is_in_use = api_server_key_of(kv.value) == api_server_key;
-        return !is_in_use;
-      }));
-  if (has_objects) return is_in_use ? Readability::kReadable : Readability::kRejected;
-  return api_server_key.empty() ? Readability::kReadable : Readability::kUnknown;
+        out.has_objects = true;
+        out.uses_key = out.uses_key || api_server_key_of(kv.value) == past.api_server_key;
+        out.fits_configuration =
+            out.fits_configuration || values.read(kv).readability == Readability::kReadable;
+        return !(needs_key ? out.uses_key : out.fits_configuration);
+      });
+  // A user who may write the selected keys need not be able to read the others.
+  if (!absl::IsPermissionDenied(status)) KEELSON_RETURN_IF_ERROR(status);
+  return out;
 }
 
 }  // namespace
@@ -61,22 +68,28 @@ absl::Status refresh_entries(Server& server, const ValueReader& values, const Li
   return alive;
 }
 
-absl::Status mark_retired_keys(Server& server, const ValueReader& values, std::string_view root,
-                               const Entries& live, Entries& past) {
-  if (values.api_server_keys() != nullptr) return absl::OkStatus();
-  std::map<std::pair<std::string, std::string>, Readability> found;  // by resource and key
+absl::Status find_readability(Server& server, const ValueReader& values, std::string_view root,
+                              const Entries& live, Entries& past) {
+  std::map<std::pair<std::string, std::string>, ResourceSample> samples;  // by resource and key
   for (auto& [key, entry] : past) {
-    const std::optional<kubernetes::ObjectKey> object = kubernetes::parse_object_key(key, root);
     const Entry* now = find_entry(live, key);
-    const bool is_in_use = now != nullptr && now->api_server_key == entry.api_server_key;
-    if (!object || entry.is_plain_data() || is_in_use) continue;
-    const auto [known, is_new] =
-        found.try_emplace({object->resource_prefix(), entry.api_server_key});
-    if (is_new) {
-      KEELSON_ASSIGN_OR_RETURN(known->second,
-                               find_readability(server, known->first.first, entry.api_server_key));
+    const bool stays_plaintext =
+        entry.api_server_key.empty() && now != nullptr && now->api_server_key.empty();
+    if (entry.is_plain_data() || stays_plaintext) continue;
+    ReadabilityEvidence evidence{
+        .encryption = encryption_of(entry),
+        .has_configuration = values.api_server_keys() != nullptr,
+        .configuration_rejects = entry.readability == Readability::kRejected,
+        .operator_confirms_key = values.is_confirmed(entry.api_server_key)};
+    if (const auto object = kubernetes::parse_object_key(key, root)) {
+      const std::string prefix = object->resource_prefix();
+      const auto [sample, is_new] = samples.try_emplace({prefix, entry.api_server_key});
+      if (is_new) {
+        KEELSON_ASSIGN_OR_RETURN(sample->second, sample_resource(server, values, prefix, entry));
+      }
+      evidence.live = sample->second;
     }
-    entry.readability = known->second;
+    entry.readability = judge_readability(evidence);
   }
   return absl::OkStatus();
 }

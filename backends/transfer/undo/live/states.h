@@ -23,10 +23,9 @@ struct LiveRange {
 absl::Status refresh_entries(Server& server, const ValueReader& values, const LiveRange& live,
                              Entries& entries);
 
-// Without the configuration of kube-apiserver, sets Entry::readability by the objects of the same
-// resource in the server. A value is rejected if none of them has its Entry::api_server_key, which
-// is how a rotation ends. If there are none at all, that is unknown of an encrypted value.
-absl::Status mark_retired_keys(Server& server, const ValueReader& values, std::string_view root,
-                               const Entries& live, Entries& past);
+// Gathers the evidence for judge_readability(), and sets Entry::readability in `past`, which is as
+// read_entries() has returned it.
+absl::Status find_readability(Server& server, const ValueReader& values, std::string_view root,
+                              const Entries& live, Entries& past);
 
 }  // namespace keelson::undo

@@ -70,6 +70,9 @@ absl::StatusOr<Write> prepare_write(const Step& step, const migrate::State& past
 
 bool is_still_planned(const Write& write, const Entry* current) {
   if (!write.live) return false;
+  const bool was_taken_meanwhile =
+      current != nullptr && current->lease != 0 && current->lease != write.live->lease;
+  if (was_taken_meanwhile) return false;
   // No check has depended on its value.
   if (write.live->is_plain_data()) return write.step.action == Action::kReplace;
   // Its deletion has gone on, which this write takes back in any case.
@@ -97,8 +100,7 @@ absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
                                   : kv != nullptr && kv->value() == write.value;
     if (has_happened) return WriteOutcome::kDone;
     std::optional<Entry> current;
-    if (kv != nullptr)
-      current = values.read({kv->key(), kv->value(), kv->create_revision(), kv->mod_revision()});
+    if (kv != nullptr) current = values.read(view_of(*kv));
     if (!is_still_planned(write, current ? &*current : nullptr)) break;
     txn.mutable_compare(0)->set_mod_revision(current ? current->mod : 0);
   }

@@ -215,19 +215,22 @@ absl::Status UndoJob::prepare() {
   request_.mistake = options_.has_target() ? Mistake::kChange : Mistake::kDeletion;
   if (!options_.has_target()) KEELSON_RETURN_IF_ERROR(include_unfinished_deletions());
   KEELSON_RETURN_IF_ERROR(
-      mark_retired_keys(with_.server, with_.values, options_.root, live_, past_));
+      find_readability(with_.server, with_.values, options_.root, live_, past_));
   plan_ = plan_undo(states(), request_);
   return absl::OkStatus();
 }
 
-absl::Status UndoJob::check_ready() {
+absl::Status UndoJob::check_store() {
+  std::vector<std::string> warnings;
+  const WriteStyle style{.takes_lease = !options_.controllers_stopped};
+  const absl::Status status = check_store_takes(*state_, plan_, style, with_.server, warnings);
+  for (const std::string& warning : warnings) with_.tell("warning: " + warning);
+  return status;
+}
+
+absl::Status UndoJob::check_controllers() {
   KEELSON_ASSIGN_OR_RETURN(const PauseEvidence evidence, pause_.gather_evidence());
-  KEELSON_RETURN_IF_ERROR(options_.controllers_stopped ? judge_stopped(evidence)
-                                                       : judge_pause(evidence));
-  KEELSON_ASSIGN_OR_RETURN(const std::string unchecked,
-                           check_quotas(*state_, plan_, false, with_.server));
-  if (!unchecked.empty()) with_.tell("warning: " + unchecked);
-  return absl::OkStatus();
+  return options_.controllers_stopped ? judge_stopped(evidence) : judge_pause(evidence);
 }
 
 // The controllers have gone on since the first plan, and may have deleted more.
@@ -243,13 +246,8 @@ absl::Status UndoJob::plan_again_and_write(absl::FunctionRef<void()> before_writ
   }
   KEELSON_ASSIGN_OR_RETURN(outcome.revision_before, with_.server.revision(options_.root));
   before_writing();
-  if (const absl::Status reserved = reserve_node_ports(states(), plan_, with_.values, with_.server);
-      !reserved.ok()) {
-    with_.tell(
-        "warning: create no other Service with a node port for three minutes. Those of the plan "
-        "were not reserved: " +
-        base::error_text(reserved));
-  }
+  const std::string unreserved = reserve_node_ports(states(), plan_, with_.values, with_.server);
+  if (!unreserved.empty()) with_.tell("warning: " + unreserved);
   const auto progress = [&](size_t done) { with_.progress("writing", done, writes.size()); };
   KEELSON_ASSIGN_OR_RETURN(
       outcome.conflicts,

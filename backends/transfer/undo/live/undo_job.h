@@ -59,10 +59,12 @@ class UndoJob {
   const Plan& plan() const { return plan_; }
   States states() const { return {past_, live_, options_.root}; }
 
-  // Fails like judge_pause(), judge_stopped() or check_quotas(). Writes nothing.
-  absl::Status check_ready();
+  // Fails like check_store_takes(). Writes nothing.
+  absl::Status check_store();
+  // Fails like judge_pause() or judge_stopped(). Writes nothing.
+  absl::Status check_controllers();
   // Calls `before_writing` once the final plan is made. Ends the pause, also after an error.
-  // REQUIRES: check_ready() succeeded.
+  // REQUIRES: both checks succeeded.
   absl::Status write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome);
   // Waits for the controllers, and looks for the objects. REQUIRES: write() succeeded.
   absl::Status check_survival(UndoOutcome& outcome);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "api/base/shell.h"
 #include "backends/transfer/undo/plan/derived.h"
 
 namespace keelson::undo {
@@ -91,6 +92,28 @@ std::optional<Finding> check_version(std::string_view key, const Object& past, c
   return std::nullopt;
 }
 
+// REQUIRES: it is not Readability::kReadable.
+std::string describe_readability(const Entry& past) {
+  const std::string encrypted = "it is encrypted with the key " + past.api_server_key;
+  if (past.readability == Readability::kKeyUnchecked) {
+    return encrypted + ", and listing its resource would fail if kube-apiserver has replaced " +
+           "that; to check, " + kPassApiServerKeys;
+  }
+  if (past.readability == Readability::kKmsKeyUnchecked) {
+    return encrypted + ", and listing its resource would fail if the KMS plugin has lost that; " +
+           "if it has not, pass" + base::shell_flag("api-server-has-key", past.api_server_key);
+  }
+  if (past.readability == Readability::kOtherConfiguration) {
+    return "--encryption-provider-config fits no live object of its resource; pass the file that "
+           "kube-apiserver has now";
+  }
+  const std::string cause = past.api_server_key.empty()
+                                ? "it is not encrypted, unlike the objects of its resource today"
+                                : encrypted + ", which kube-apiserver no longer uses";
+  return cause + ", so listing them could fail. Have kube-apiserver accept that, and " +
+         kPassApiServerKeys;
+}
+
 }  // namespace
 
 Checks::Checks(States states, const NamedKeys& named)
@@ -107,6 +130,7 @@ Checks::Checks(States states, const NamedKeys& named)
 }
 
 std::optional<Finding> Checks::check_own_replacement(std::string_view key) const {
+  if (std::optional<Finding> held = check_holder(key)) return held;
   const Entry &past = *find_entry(states_.past, key), &live = *find_entry(states_.live, key);
   const std::optional<ObjectKey> object = states_.parse(key);
   if (!object || live.is_plain_data()) return std::nullopt;
@@ -122,6 +146,7 @@ std::optional<Finding> Checks::check_own_replacement(std::string_view key) const
 }
 
 std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
+  if (std::optional<Finding> held = check_holder(key)) return held;
   const Entry& live = *find_entry(states_.live, key);
   const std::optional<ObjectKey> object = states_.parse(key);
   if (!object || live.is_plain_data()) return std::nullopt;
@@ -200,15 +225,35 @@ bool Checks::protect_unwritten_dependents(const Plan& plan) {
 
 std::optional<Finding> Checks::check_lease(std::string_view key) const {
   const std::optional<ObjectKey> object = states_.parse(key);
-  const bool is_lease = object && object->directory == kubernetes::kLeases &&
-                        !find_entry(states_.past, key)->is_plain_data();
+  const Entry* entry = find_entry(states_.past.contains(key) ? states_.past : states_.live, key);
+  const bool is_lease =
+      object && object->directory == kubernetes::kLeases && !entry->is_plain_data();
   if (!is_lease) return std::nullopt;
   return found(Hazard::kLeaderLease, key, "setting back a Lease could make two leaders");
+}
+
+// Nothing tells a lock or a leader's key from other data with a lease, except for an Event.
+std::optional<Finding> Checks::check_holder(std::string_view key) const {
+  const Entry& live = *find_entry(states_.live, key);
+  const std::optional<ObjectKey> object = states_.parse(key);
+  const bool is_event = object && object->directory == kubernetes::kEvents && !live.is_plain_data();
+  if (live.lease == 0 || is_event) return std::nullopt;
+  return found(Hazard::kHeld, key,
+               absl::StrCat("a client holds it through the lease ", absl::Hex(live.lease)));
+}
+
+// etcd's locks and elections name each key after its lease. A client that has left the queue would
+// not know of its turn, and so block the others for as long as it keeps that lease alive.
+std::optional<Finding> Checks::check_lock_queue(std::string_view key) const {
+  const LeaseId lease = find_entry(states_.past, key)->lease;
+  if (lease == 0 || !key.ends_with(absl::StrCat("/", absl::Hex(lease)))) return std::nullopt;
+  return found(Hazard::kHeld, key, "it would take a lock for a client that has left it");
 }
 
 // What naming the object does not override comes first.
 std::optional<Finding> Checks::check_replacement(std::string_view key) const {
   const Entry &past = *find_entry(states_.past, key), &live = *find_entry(states_.live, key);
+  if (std::optional<Finding> lease = check_lease(key)) return lease;
   if (std::optional<Finding> finding = check_definition(key, past, live)) return finding;
   const bool ends_object = named_.contains(key) && compare_identity(past, live) != Identity::kSame;
   const std::optional<Finding> finding = ends_object ? check_dependents(key) : std::nullopt;
@@ -216,30 +261,33 @@ std::optional<Finding> Checks::check_replacement(std::string_view key) const {
 }
 
 std::optional<Finding> Checks::check_removal(std::string_view key) const {
+  if (std::optional<Finding> lease = check_lease(key)) return lease;
   const std::optional<Finding> finding = check_dependents(key);
   return finding ? finding : check_own_removal(key);
 }
 
-std::optional<Finding> Checks::check_unconfirmed_key(std::string_view key) const {
-  const Entry& past = *find_entry(states_.past, key);
-  if (past.readability != Readability::kUnknown) return std::nullopt;
-  return found(Hazard::kRetiredKey, key,
-               "it is encrypted with the key " + past.api_server_key +
-                   ". If kube-apiserver no longer has that, listing its resource will fail; to "
-                   "check, " +
-                   kPassApiServerKeys);
+std::optional<Finding> Checks::check_harm(std::string_view key) const {
+  for (const auto check : {&Checks::check_api_server_key, &Checks::check_addresses,
+                           &Checks::check_volume, &Checks::check_stored_version,
+                           &Checks::check_scale_down, &Checks::check_end_of_live_object}) {
+    if (std::optional<Finding> finding = (this->*check)(key)) return finding;
+  }
+  return std::nullopt;
 }
 
 std::optional<Finding> Checks::check_api_server_key(std::string_view key) const {
   const Entry& past = *find_entry(states_.past, key);
-  if (past.readability != Readability::kRejected) return std::nullopt;
-  const std::string cause = past.api_server_key.empty()
-                                ? "it is not encrypted, unlike the objects of its resource today"
-                                : "it is encrypted with the key " + past.api_server_key +
-                                      ", which kube-apiserver no longer uses";
-  return found(Hazard::kRetiredKey, key,
-               cause + ", so listing them could fail. Have kube-apiserver accept that, and " +
-                   kPassApiServerKeys);
+  if (past.readability == Readability::kReadable) return std::nullopt;
+  const bool is_rejected = past.readability == Readability::kRejected;
+  return found(is_rejected ? Hazard::kRetiredKey : Hazard::kUncheckedKey, key,
+               describe_readability(past));
+}
+
+std::optional<Finding> Checks::check_end_of_live_object(std::string_view key) const {
+  const Entry* live = find_entry(states_.live, key);
+  if (live != nullptr && !live->is_terminating() && find_entry(states_.past, key)->is_terminating())
+    return found(Hazard::kTerminating, key, "it was being deleted then, and would be again");
+  return changes_owners(key) ? check_owners(key) : std::nullopt;
 }
 
 std::string_view Checks::other_user(std::string_view key, const std::string& resource) const {

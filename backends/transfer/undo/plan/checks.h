@@ -22,16 +22,15 @@ class Checks {
 
   const Ownership& past_ownership() const { return past_; }
 
-  // Whether replacing the live value by the past one destroys an object or a volume, directly or
-  // through the garbage collector.
+  // Whether replacing the live value by the past one takes a lock from its holder, or destroys an
+  // object or a volume, directly or through the garbage collector.
   std::optional<Finding> check_replacement(std::string_view key) const;
   // Whether removing the live value does.
   std::optional<Finding> check_removal(std::string_view key) const;
   // Whether the key is that of a Lease, which its holder would take for the present state.
   std::optional<Finding> check_lease(std::string_view key) const;
-  // Whether kube-apiserver would fail to decrypt the past value, and whether that is unknown.
-  std::optional<Finding> check_api_server_key(std::string_view key) const;
-  std::optional<Finding> check_unconfirmed_key(std::string_view key) const;
+  // Whether the missing key would put a client back into the queue of a lock or an election.
+  std::optional<Finding> check_lock_queue(std::string_view key) const;
 
   // The following checks are about the state after the writes so far, which this records. Call it
   // in the order of order.h.
@@ -40,20 +39,15 @@ class Checks {
   // Removals come last, but free their addresses for the writes. Call it before those.
   void will_remove(std::string_view key) { removed_.emplace(key); }
 
-  // Whether another object has an address of the past one.
-  std::optional<Finding> check_addresses(std::string_view key) const;
+  // Whether the past value would harm what is live: fail the lists of its resource, share an
+  // address or a disk, erase a volume, or have a live object deleted. No plan writes it then.
+  std::optional<Finding> check_harm(std::string_view key) const;
   // Whether the past object lacks its namespace or its definition.
   std::optional<Finding> check_containers(std::string_view key) const;
-  // Whether its definition lacks the version in which it is stored.
-  std::optional<Finding> check_stored_version(std::string_view key) const;
   // Whether the key is live, and has other owners there.
   bool changes_owners(std::string_view key) const;
   // Whether the garbage collector would delete it, because none of its owners exists.
   std::optional<Finding> check_owners(std::string_view key) const;
-  // Whether the past StatefulSet has fewer replicas, and would delete the claims of the others.
-  std::optional<Finding> check_scale_down(std::string_view key) const;
-  // Whether the past volume would be erased, or be a second one for its disk.
-  std::optional<Finding> check_volume(std::string_view key) const;
   // Whether the past claim would lack its volume. Call it after all writes are recorded.
   std::optional<Finding> check_claim(std::string_view key) const;
 
@@ -63,6 +57,15 @@ class Checks {
   bool protect_unwritten_dependents(const Plan& plan);
 
  private:
+  // The parts of check_harm().
+  std::optional<Finding> check_api_server_key(std::string_view key) const;
+  std::optional<Finding> check_addresses(std::string_view key) const;
+  std::optional<Finding> check_volume(std::string_view key) const;
+  std::optional<Finding> check_stored_version(std::string_view key) const;
+  std::optional<Finding> check_scale_down(std::string_view key) const;
+  std::optional<Finding> check_end_of_live_object(std::string_view key) const;
+
+  std::optional<Finding> check_holder(std::string_view key) const;
   // Null if the key will be absent, or its object is being deleted.
   const Entry* after_writes(std::string_view key) const;
   bool owner_will_exist(std::string_view key, const kubernetes::OwnerReference& owner) const;

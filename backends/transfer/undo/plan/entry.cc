@@ -46,6 +46,10 @@ std::string api_server_key_of(std::string_view value) {
          (header->key_id.empty() ? "" : ":" + header->key_id);
 }
 
+bool ValueReader::is_confirmed(const std::string& api_server_key) const {
+  return std::ranges::count(confirmed_keys_, api_server_key) > 0;
+}
+
 std::optional<std::string_view> ValueReader::plaintext(std::string_view key, std::string_view value,
                                                        std::string& buffer) const {
   std::optional<crypt::KubeHeader> header = crypt::parse_kube_header(value);
@@ -68,6 +72,7 @@ std::string ValueReader::encrypt_like(std::string_view key, std::string_view ear
 Entry ValueReader::read(const model::KeyValue& kv) const {
   Entry out{.create = kv.create,
             .mod = kv.mod,
+            .lease = kv.lease,
             .digest = std::hash<std::string_view>()(kv.value),
             .api_server_key = api_server_key_of(kv.value)};
   std::string buffer;

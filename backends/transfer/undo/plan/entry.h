@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "api/kubernetes/objects/object.h"
 #include "api/model/key_value.h"
@@ -15,11 +17,19 @@
 
 namespace keelson::undo {
 
-// Whether kube-apiserver can read a value today.
-enum class Readability : uint8_t { kReadable, kUnknown, kRejected };
+// Whether kube-apiserver can read a value today. readability.h has the rule.
+enum class Readability : uint8_t {
+  kReadable,
+  kRejected,
+  // Nothing shows that it can, because:
+  kKeyUnchecked,        // another key may have taken the name of the value's
+  kKmsKeyUnchecked,     // only the plugin knows whether it still has the key
+  kOtherConfiguration,  // the configuration at hand is not kube-apiserver's
+};
 
 struct Entry {
   Revision create = 0, mod = 0;
+  LeaseId lease = 0;
   uint64_t digest = 0;  // of the stored value; comparable within one process
   // Null if the value is no Kubernetes object, or cannot be decrypted.
   std::shared_ptr<const kubernetes::Object> object = nullptr;
@@ -53,20 +63,25 @@ bool has_same_content(const Entry& a, const Entry& b);
 class ValueReader {
  public:
   // `api_server_keys` may be null, and must outlive the reader.
-  explicit ValueReader(const crypt::Configuration* api_server_keys) : keys_(api_server_keys) {}
+  // `confirmed_keys` are the values of Entry::api_server_key that the operator says it still has.
+  explicit ValueReader(const crypt::Configuration* api_server_keys,
+                       std::vector<std::string> confirmed_keys = {})
+      : keys_(api_server_keys), confirmed_keys_(std::move(confirmed_keys)) {}
 
   const crypt::Configuration* api_server_keys() const { return keys_; }
+  bool is_confirmed(const std::string& api_server_key) const;
   // `value` itself, or a view of `buffer`. Nothing if it cannot be decrypted.
   std::optional<std::string_view> plaintext(std::string_view key, std::string_view value,
                                             std::string& buffer) const;
   // `plaintext`, encrypted as the `earlier` value of the key is. REQUIRES: that can be decrypted.
   std::string encrypt_like(std::string_view key, std::string_view earlier,
                            std::string_view plaintext) const;
-  // Sets Entry::readability only if it has the configuration.
+  // Entry::readability is kRejected if the configuration shows that, and otherwise kReadable.
   Entry read(const model::KeyValue& kv) const;
 
  private:
   const crypt::Configuration* const keys_;
+  const std::vector<std::string> confirmed_keys_;
 };
 
 // The value of Entry::api_server_key.

@@ -19,11 +19,12 @@ std::string_view name_of(Action action) {
 
 std::string_view name_of(Hazard hazard) {
   constexpr std::string_view kNames[] = {
-      "another_object", "made_anew",        "finalizer",       "volume_in_use", "has_run",
-      "unreadable",     "dependent_in_use", "unknown_version", "owner_gone",    "container_gone",
-      "volume_gone",    "volume_taken",     "volume_erased",   "address_taken", "port_not_reserved",
-      "retired_key",    "leader_lease",     "terminating",     "other_cluster", "container_is_new",
-      "not_confirmed",  "operator_runs"};
+      "another_object",   "made_anew",     "finalizer",      "volume_in_use",
+      "has_run",          "held",          "unreadable",     "dependent_in_use",
+      "unknown_version",  "owner_gone",    "container_gone", "volume_gone",
+      "volume_taken",     "volume_erased", "address_taken",  "retired_key",
+      "unchecked_key",    "leader_lease",  "terminating",    "other_cluster",
+      "container_is_new", "not_confirmed", "operator_runs"};
   static_assert(std::size(kNames) == static_cast<size_t>(Hazard::kOperatorRuns) + 1);
   return kNames[static_cast<size_t>(hazard)];
 }

@@ -58,6 +58,7 @@ enum class Hazard : uint8_t {
   kFinalizer,
   kVolumeInUse,
   kHasRun,
+  kHeld,  // by a client, through a lease
   kUnreadable,
   // To the restored object, or by it.
   kDependentInUse,
@@ -68,8 +69,8 @@ enum class Hazard : uint8_t {
   kVolumeTaken,
   kVolumeErased,
   kAddressTaken,
-  kPortNotReserved,
   kRetiredKey,
+  kUncheckedKey,
   kLeaderLease,
   kTerminating,
   // Of the whole job.

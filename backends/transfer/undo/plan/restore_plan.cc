@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "api/kubernetes/objects/node_ports.h"
 #include "backends/transfer/undo/plan/checks.h"
+#include "backends/transfer/undo/plan/derived.h"
 #include "backends/transfer/undo/plan/order.h"
 
 namespace keelson::undo {
@@ -18,7 +20,8 @@ class RestorePlanner {
     for (const std::string& key : request_.extra) add_removal(key);
     order_steps(states_, checks_.past_ownership(), plan_.steps);
     for (Step& step : plan_.steps) {
-      if (step.writes_value()) check_surroundings(step);
+      if (step.writes_value() && !fits_surroundings(step.key)) step.action = kSkip;
+      if (step.writes_value()) checks_.will_write(step.key);
     }
     for (const Step& step : plan_.steps) {
       if (step.writes_value()) plan_.warn(checks_.check_claim(step.key));
@@ -33,17 +36,33 @@ class RestorePlanner {
     return plan_.refuses(std::move(finding), request_.named);
   }
 
-  Action choose_action(const std::string& key, const Entry* live) {
-    if (live != nullptr) {
-      if (request_.skip_existing || refuses(checks_.check_lease(key))) return kSkip;
-      std::optional<Finding> finding = checks_.check_replacement(key);
-      // Only its status differs, so there is nothing to miss.
-      const bool has_only_run = finding && finding->hazard == Hazard::kHasRun &&
-                                has_same_content(states_.past.at(key), *live);
-      if (has_only_run || refuses(std::move(finding))) return kSkip;
-    }
-    if (refuses(checks_.check_api_server_key(key))) return kSkip;
-    return live == nullptr ? kCreate : kReplace;
+  bool is_named(const std::string& key) const { return request_.named.contains(key); }
+
+  // Whether controllers will act on the object. They do not in a store that is being filled.
+  bool joins_a_cluster(const std::string& key) const {
+    const std::optional<kubernetes::ObjectKey> object = states_.parse(key);
+    if (!object || states_.past.at(key).is_plain_data()) return false;
+    const kubernetes::ObjectKey system{object->root, kubernetes::kNamespaces, "", "kube-system"};
+    return states_.live.contains(system.key());
+  }
+
+  Action choose_for_missing(const std::string& key) {
+    if (refuses(checks_.check_lock_queue(key))) return kSkip;
+    const bool is_left_to_controller =
+        joins_a_cluster(key) && !is_named(key) &&
+        derivation_of(states_.past, states_.root, key) == Derivation::kMadeAnew;
+    return is_left_to_controller ? kSkip : kCreate;
+  }
+
+  Action choose_for_live(const std::string& key, const Entry& live) {
+    // The old bitmap lacks the ports of newer Services. Those of restored ones are added instead.
+    const bool is_port_bitmap = key.ends_with(kubernetes::kNodePortsKey) && !live.is_plain_data();
+    if (request_.skip_existing || (is_port_bitmap && !is_named(key))) return kSkip;
+    std::optional<Finding> finding = checks_.check_replacement(key);
+    // Only its status differs, so there is nothing to miss.
+    const bool has_only_run = finding && finding->hazard == Hazard::kHasRun &&
+                              has_same_content(states_.past.at(key), live);
+    return has_only_run || refuses(std::move(finding)) ? kSkip : kReplace;
   }
 
   void add_write(const std::string& key) {
@@ -51,7 +70,8 @@ class RestorePlanner {
     if (live != nullptr && live->digest == states_.past.at(key).digest) {
       ++plan_.unchanged;
     } else {
-      plan_.steps.push_back({key, choose_action(key, live)});
+      plan_.steps.push_back(
+          {key, live == nullptr ? choose_for_missing(key) : choose_for_live(key, *live)});
     }
   }
 
@@ -61,35 +81,24 @@ class RestorePlanner {
     plan_.steps.push_back({key, action});
   }
 
-  // A restore writes only the selected keys, and so not kube-apiserver's bitmap of node ports.
-  std::optional<Finding> check_reservation(const std::string& key) const {
-    const Entry &past = states_.past.at(key), *live = find_entry(states_.live, key);
-    if (past.object == nullptr || past.object->node_ports.empty()) return std::nullopt;
-    const bool has_its_ports = live != nullptr && live->object != nullptr &&
-                               live->object->node_ports == past.object->node_ports;
-    if (has_its_ports) return std::nullopt;
-    return Finding{Hazard::kPortNotReserved, key,
-                   "for three minutes, kube-apiserver may give its node port to another Service; "
-                   "`keelson undo` prevents that"};
+  // Whether Kubernetes would delete the object again, or never show it.
+  std::optional<Finding> check_survival(const std::string& key) const {
+    if (states_.past.at(key).is_terminating())
+      return Finding{Hazard::kTerminating, key, "it was being deleted at that point"};
+    const std::optional<Finding> homeless = checks_.check_containers(key);
+    return homeless ? homeless : checks_.check_owners(key);
   }
 
-  void check_surroundings(Step& step) {
-    const std::optional<Finding> orphan = checks_.check_owners(step.key);
-    const bool orphans_live_object = orphan && checks_.changes_owners(step.key);
-    if (refuses(checks_.check_volume(step.key)) ||
-        refuses(checks_.check_stored_version(step.key)) ||
-        refuses(checks_.check_scale_down(step.key)) || (orphans_live_object && refuses(orphan))) {
-      step.action = kSkip;
-      return;
+  bool fits_surroundings(const std::string& key) {
+    if (refuses(checks_.check_harm(key))) return false;
+    std::optional<Finding> doomed = check_survival(key);
+    if (doomed && joins_a_cluster(key) && !is_named(key)) {
+      const bool is_missed = derivation_of(states_.past, states_.root, key) == Derivation::kNone;
+      if (is_missed) plan_.leave_out(*std::move(doomed));
+      return false;
     }
-    if (states_.past.at(step.key).is_terminating())
-      plan_.warn(Finding{Hazard::kTerminating, step.key, "it was being deleted at that point"});
-    plan_.warn(checks_.check_containers(step.key));
-    plan_.warn(orphan);
-    plan_.warn(checks_.check_unconfirmed_key(step.key));
-    const std::optional<Finding> taken = checks_.check_addresses(step.key);
-    plan_.warn(taken ? taken : check_reservation(step.key));
-    checks_.will_write(step.key);
+    plan_.warn(std::move(doomed));
+    return true;
   }
 
   const States& states_;
@@ -105,6 +114,12 @@ Plan plan_restore(const States& states, const RestoreRequest& request) {
     Plan plan = RestorePlanner(states, request, checks).plan();
     if (!checks.protect_unwritten_dependents(plan)) return plan;
   }
+}
+
+bool fails_restore(const Finding& finding) {
+  const bool has_moved_on =
+      finding.hazard == Hazard::kLeaderLease || finding.hazard == Hazard::kHeld;
+  return finding.left_out && !has_moved_on;
 }
 
 }  // namespace keelson::undo

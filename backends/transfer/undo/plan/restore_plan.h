@@ -16,8 +16,10 @@ struct RestoreRequest {
   bool skip_existing = false;
 };
 
-// Has a step for each key that differs. Those that would destroy a live object or volume, break
-// kube-apiserver's lists or set back a Lease are kSkip. Other findings are warnings.
+// Has a step for each key that differs. It is kSkip for a write that the checks of checks.h refuse.
 Plan plan_restore(const States& states, const RestoreRequest& request);
+
+// Whether the restore has not done what was asked. A lock that has moved on is as it should be.
+bool fails_restore(const Finding& finding);
 
 }  // namespace keelson::undo

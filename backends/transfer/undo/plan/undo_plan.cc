@@ -245,13 +245,10 @@ class UndoPlanner {
       ++plan_.left_to_controllers;
       return false;
     }
-    if (refuses(checks_.check_api_server_key(key)) || refuses(checks_.check_containers(key)) ||
-        refuses(checks_.check_addresses(key)) || refuses(checks_.check_volume(key)) ||
-        refuses(checks_.check_stored_version(key)) || refuses(checks_.check_scale_down(key)))
-      return false;
+    if (refuses(checks_.check_containers(key)) || refuses(checks_.check_harm(key))) return false;
     std::optional<Finding> orphan = checks_.check_owners(key);
     const bool store_had_an_owner = !checks_.past_ownership().owners_of(key).empty();
-    if (store_had_an_owner || checks_.changes_owners(key)) return !refuses(std::move(orphan));
+    if (store_had_an_owner) return !refuses(std::move(orphan));
     // An aggregated API server may have its owner.
     plan_.warn(std::move(orphan));
     return true;
@@ -261,7 +258,6 @@ class UndoPlanner {
     for (const Step& step : plan_.steps) {
       if (!step.writes_value()) continue;
       plan_.warn(checks_.check_claim(step.key));
-      plan_.warn(checks_.check_unconfirmed_key(step.key));
       if (step.action == Action::kCreate &&
           states_.parse(step.key)->directory == kubernetes::kVolumes)
         plan_.warn(Finding{Hazard::kVolumeGone, step.key,
@@ -304,9 +300,9 @@ Plan plan_undo(const States& states, const UndoRequest& request) {
 }
 
 bool defeats_request(const Finding& finding, const UndoRequest& request) {
-  const bool leaves_job_unfinished = finding.hazard == Hazard::kOtherCluster ||
-                                     finding.hazard == Hazard::kNotConfirmed ||
-                                     finding.hazard == Hazard::kMadeAnew;
+  const bool leaves_job_unfinished =
+      finding.hazard == Hazard::kOtherCluster || finding.hazard == Hazard::kNotConfirmed ||
+      finding.hazard == Hazard::kUncheckedKey || finding.hazard == Hazard::kMadeAnew;
   return finding.left_out && (leaves_job_unfinished || request.named.contains(finding.key));
 }
 

@@ -61,5 +61,13 @@ TEST(StepWriterTest, OnlyAChangeOfStatusKeepsAWritePlanned) {
   EXPECT_FALSE(survives(Action::kRevive, web.uid("2")));
 }
 
+TEST(StepWriterTest, AKeyThatAClientTakesMeanwhileIsNotReplaced) {
+  Entry current = entry_of("leader", "b");
+  const Write write{{"leader", Action::kReplace}, entry_of("leader", "a"), ""};
+  EXPECT_TRUE(is_still_planned(write, &current));
+  current.lease = 7;
+  EXPECT_FALSE(is_still_planned(write, &current));
+}
+
 }  // namespace
 }  // namespace keelson::undo

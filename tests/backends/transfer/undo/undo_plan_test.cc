@@ -428,8 +428,10 @@ TEST_F(UndoPlanTest, EncryptedValuesComeLastAndNotUnderARetiredKey) {
   past_[secret_.key()] = entry_of(secret_.key(), "k8s:enc:aescbc:v1:old:...");
   EXPECT_EQ(steps_of(undo({shop_})).back(), "create secrets/shop/db");
   EXPECT_THAT(findings_of(undo({web_})), ElementsAre("unreadable leaves out secrets/shop/db"));
-  past_[secret_.key()].readability = Readability::kUnknown;
-  EXPECT_THAT(findings_of(undo({shop_})), ElementsAre("retired_key at secrets/shop/db"));
+  past_[secret_.key()].readability = Readability::kKeyUnchecked;
+  const Plan unchecked = undo({shop_});
+  ASSERT_THAT(findings_of(unchecked), ElementsAre("unchecked_key leaves out secrets/shop/db"));
+  EXPECT_TRUE(defeats_request(unchecked.findings[0], {}));
   past_[secret_.key()].readability = Readability::kRejected;
   EXPECT_THAT(findings_of(undo({shop_, secret_})),
               ElementsAre("retired_key leaves out secrets/shop/db"));

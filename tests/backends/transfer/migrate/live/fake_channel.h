@@ -48,6 +48,9 @@ class FakeChannel final : public model::Channel {
   absl::Status call(const pb::HashKVRequest& in, pb::HashKVResponse& out) override {
     return forward(in, out);
   }
+  absl::Status call(const pb::AlarmRequest&, pb::AlarmResponse&) override {
+    return absl::UnimplementedError("a migration does not ask");
+  }
   absl::Status call(const pb::AuthStatusRequest& in, pb::AuthStatusResponse& out) override {
     return forward(in, out);
   }
