@@ -235,3 +235,27 @@ func TestNamesStayText(t *testing.T) {
 	word := harness.MustValue(exec.Command("bash", "-c", `kubectl() { printf %s "$2"; };`+command).Output())(t)
 	harness.Must(t, harness.Expect(strings.HasSuffix(string(word), "/"+name), "%q passes %q", command, word))
 }
+
+// With a backup that had stopped, undo took back an earlier deletion of the same name, and so brought back an old password.
+func TestUndoFromABackupThatIsBehind(t *testing.T) {
+	t.Parallel()
+	store, backups := startStore(t, harness.Native)
+	client := harness.Connect(t, store)
+	createAndDelete := func(name, uid string) int64 {
+		value := fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"uid": %q}}`, uid)
+		harness.MustValue(client.Put(t.Context(), "/registry/secrets/default/"+name, value))(t)
+		return harness.MustValue(client.Delete(t.Context(), "/registry/secrets/default/"+name))(t).Header.Revision
+	}
+	harness.MustValue(client.Put(t.Context(), "/registry/namespaces/default", `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"uid": "1"}}`))(t)
+	createAndDelete("once", "2")
+	awaitArchived(t, store, createAndDelete("twice", "3"))
+	store.Flags = slices.DeleteFunc(store.Flags, func(flag string) bool { return strings.HasPrefix(flag, "--backup-") })
+	harness.Must(t, store.Restart())
+	createAndDelete("twice", "4")
+	for name, code := range map[string]int{"once": 0, "twice": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			keelson(t, "", "undo", "secret/"+name, backups, "--endpoints="+store.ClientURL, "--controllers-stopped", "--yes").expect(t, code, "the backup ends at")
+		})
+	}
+}

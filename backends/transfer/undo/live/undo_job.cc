@@ -14,6 +14,7 @@
 #include "backends/transfer/undo/live/plan_writer.h"
 #include "backends/transfer/undo/live/port_reservation.h"
 #include "backends/transfer/undo/live/states.h"
+#include "backends/transfer/undo/past/server_past.h"
 #include "backends/transfer/undo/plan/undo_scope.h"
 
 namespace keelson::undo {
@@ -65,6 +66,31 @@ absl::Status UndoJob::resolve_aliases() {
   return absl::OkStatus();
 }
 
+// The server's own history shows what a backup that is behind lacks, unless it is compacted.
+absl::Status UndoJob::check_unchanged_since(Revision backup_end) {
+  const std::string behind = absl::StrCat("the backup ends at revision ", backup_end);
+  const std::unique_ptr<Past> recent = make_server_past(with_.server, options_.root);
+  std::vector<std::string> unused;
+  KEELSON_ASSIGN_OR_RETURN(const std::vector<Span> spans, recent->list_spans(unused));
+  if (spans.back().first > backup_end) {
+    return absl::FailedPreconditionError(
+        behind + ", so its last deletion may be an earlier one; choose a --to-revision from " +
+        "`keelson history`");
+  }
+  const Selection named{.root = options_.root, .objects = options_.names};
+  std::string changed;
+  KEELSON_RETURN_IF_ERROR(recent->read_changes(
+      spans.back(), [&](std::string_view key) { return named.matches(key); },
+      [&](const Change& change) {
+        if (change.revision > backup_end) changed = describe_key(change.key, options_.root);
+        return changed.empty();
+      }));
+  if (changed.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      behind + ", and " + changed + " has changed since; to use the server's history, repeat " +
+      "the command at once without --backup-url and ETCD_BACKUP_URL");
+}
+
 // Otherwise the last deletion in the backup might be an earlier one of the same name.
 absl::StatusOr<std::vector<Span>> UndoJob::await_archive() {
   KEELSON_ASSIGN_OR_RETURN(const Revision current, with_.server.revision(options_.root));
@@ -75,6 +101,7 @@ absl::StatusOr<std::vector<Span>> UndoJob::await_archive() {
     if (!options_.waits_for_archive || reaches(spans.back(), options_.target, current))
       return spans;
     if (with_.parts.clock.now() >= deadline) {
+      if (!options_.has_target()) KEELSON_RETURN_IF_ERROR(check_unchanged_since(spans.back().last));
       with_.tell(absl::StrCat("warning: the backup ends at revision ", spans.back().last,
                               ", but the server has reached ", current));
       return spans;

@@ -71,6 +71,7 @@ class UndoJob {
 
  private:
   absl::Status resolve_aliases();
+  absl::Status check_unchanged_since(Revision backup_end);
   absl::StatusOr<std::vector<Span>> await_archive();
   absl::StatusOr<backup::Target> choose_target();
   absl::Status check_one_moment(const std::vector<Span>& spans, const Span& moments);
