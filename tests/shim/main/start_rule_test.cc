@@ -69,7 +69,9 @@ TEST(StartRule, APositionFileOfAnEarlierReleaseStopsNoNativeStore) {
 
 TEST(StartRule, KineMayCompactButNotWrite) {
   StartFacts facts{.backend = Backend::kPostgres, .found = StoreFound::kUsed};
-  facts.database = {.has_kine_table = true, .kine_id_at_copy = 50, .kine_id_now = 49};
+  facts.database.has_kine_table = true;
+  facts.database.kine_id_at_copy = 50;
+  facts.database.kine_id_now = 49;
   EXPECT_EQ(case_of(facts), "serve");
   facts.database.kine_id_now = 51;
   EXPECT_EQ(case_of(facts), "kine has written");
