@@ -24,6 +24,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
   using Admission = absl::StatusOr<std::unique_ptr<model::PrefixQuotas::Reservation>>;
 
   explicit Ledger(Rules rules) : rules_(std::move(rules)), totals_(rules_.all().size()) {}
+  const Rules& rules() const { return rules_; }
 
   // A key that existed before the first batch. The two may be called in any order.
   void count(std::string_view key, int64_t bytes);

@@ -33,11 +33,12 @@ absl::Status Quotas::load(std::function<bool()> hides_tenants) {
 model::QuotaStatus Quotas::status_for_metrics(bool hides_tenants) const {
   if (!metrics_by_rule_ && !hides_tenants) return status(kMaxPrefixesWithMetrics);
   model::QuotaStatus out = status(0);
-  out.usage = ledger()->usage_by_rule(runtime_.clock.now());
+  const std::shared_ptr<Ledger> current = ledger();
+  out.usage = current->usage_by_rule(runtime_.clock.now());
   if (metrics_by_rule_) return out;
   // A pattern may name a tenant too.
   for (size_t i = 0; i < out.usage.size(); ++i)
-    out.usage[i].prefix = "rule " + std::to_string(i + 1);
+    out.usage[i].prefix = "rule " + std::to_string(current->rules().all()[i].number);
   return out;
 }
 

@@ -46,6 +46,7 @@ size_t match(std::string_view pattern, std::string_view key) {
 }  // namespace
 
 Rules::Rules(std::vector<Rule> rules) : rules_(std::move(rules)) {
+  for (size_t i = 0; i < rules_.size(); ++i) rules_[i].number = i + 1;
   std::ranges::stable_sort(rules_, {}, count_wildcards);
   for (size_t i = 0; i < rules_.size() && count_wildcards(rules_[i]) == 0; ++i) {
     const std::string& prefix = rules_[i].pattern;

@@ -23,6 +23,7 @@ inline constexpr double kUnlimited = std::numeric_limits<double>::infinity();
 struct Rule {
   std::string pattern;
   std::optional<double> bytes, keys, writes_per_second, burst, bytes_per_second;
+  size_t number = 0;  // its position in the file, from 1; set by Rules
 };
 
 // A limit on puts or bytes.
