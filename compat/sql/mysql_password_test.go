@@ -59,3 +59,27 @@ func TestMySQLPasswordIsNotSentInPlaintext(t *testing.T) {
 		}
 	}
 }
+
+// A server on another host that offered no TLS got a login, unless the URL forbade that.
+func TestMySQLOnAnotherHostNeedsTLS(t *testing.T) {
+	t.Parallel()
+	const anotherHost = "127.1" // the resolver takes it for loopback, but Keelson resolves no names
+	for parameters, logsIn := range map[string]bool{"": false, "tls=preferred": true, "tls=false": true} {
+		listener := harness.MustValue(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))(t)
+		harness.Must(t, listener.SetDeadline(time.Now().Add(harness.Timeout)))
+		var output strings.Builder
+		command := osexec.CommandContext(t.Context(), harness.MustValue(harness.KeelsonBinary())(t), "bump-revision",
+			fmt.Sprintf("--backend-url=mysql://keelson:s3cret@%s:%d/store?%s", anotherHost, listener.Addr().(*net.TCPAddr).Port, parameters))
+		command.Stderr = &output
+		harness.Must(t, command.Start())
+		connection := harness.MustValue(listener.Accept())(t)
+		received := askForThePassword(connection)
+		harness.Must(t, connection.Close())
+		harness.Must(t, listener.Close())
+		_ = command.Wait() // it fails either way
+
+		if (len(received) > 0) != logsIn || strings.Contains(output.String(), "allow plaintext with tls=false") == logsIn {
+			t.Errorf("with %q, it sends %q and says: %s", parameters, received, &output)
+		}
+	}
+}
