@@ -97,8 +97,9 @@ TEST(MigrateFlags, UrlsMayStandInTheEnvironment) {
   ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.from,
             (migrate::Endpoint{migrate::Kind::kKinePostgres, "postgres://u:secret@h/k"}));
-  EXPECT_EQ(outcome.flags.options.to,
-            (migrate::Endpoint{migrate::Kind::kPostgres, "postgres://u:secret@h/d?sslmode=require"}));
+  EXPECT_EQ(
+      outcome.flags.options.to,
+      (migrate::Endpoint{migrate::Kind::kPostgres, "postgres://u:secret@h/d?sslmode=require"}));
   outcome = parse({"--from=snapshot:/s"}, environment);
   ASSERT_EQ(outcome.error, "");
   EXPECT_EQ(outcome.flags.options.from.kind, migrate::Kind::kSnapshot) << "the flag comes first";
