@@ -140,7 +140,11 @@ func (n *nativeRelease) checkPorts() {
 	if !strings.Contains(metrics, "\nkeelson_backup_age_seconds ") {
 		t.Error("the metrics port has no backup metrics")
 	}
-	page, err := httpGet(member.localize("https://127.0.0.1:2382/"), client)
+	console := member.localize("https://127.0.0.1:2382/")
+	if _, err := httpGet(console, client); err == nil {
+		t.Error("the console serves a client without a certificate")
+	}
+	page, err := httpGet(console, clientTLS(t, n.secret(fullName+"-client-tls"), ""))
 	if err != nil || !strings.Contains(page, "<html") {
 		t.Errorf("the console: %v: %.200s", err, page)
 	}
