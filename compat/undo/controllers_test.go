@@ -93,7 +93,7 @@ func TestKilledUndoUnderBothEncryptions(t *testing.T) {
 
 	c.remove(in("deleted", "secrets") + "/db")
 	c.Flags = c.Flags[:2]
-	c.undo("secret/db", "-n", "deleted").expect(t, 1, "their Lease cannot be read", "--controllers-stopped")
+	c.undo("secret/db", "-n", "deleted", "--api-server-has-key=secretbox:v1:api").expect(t, 1, "their Lease cannot be read", "--controllers-stopped")
 	c.Flags = c.Flags[:1]
 	c.undo("secret/db", "-n", "deleted").expect(t, 1, "pass --encryption-config")
 }
