@@ -231,3 +231,16 @@ func TestManyKeys(t *testing.T) {
 	}
 	expectEqual(t, "series", len(scrape(t, server, "keelson_resource_writes_total")), 257)
 }
+
+// Since snapshots are encrypted by default, `encryption inspect` needs Keelson's keys too, which are often in the same file.
+func TestEncryptionInspectOpensTheSourceWithItsKeys(t *testing.T) {
+	t.Parallel()
+	keys, others := t.TempDir()+"/keys.yaml", t.TempDir()+"/others.yaml"
+	harness.Must(t, harness.WriteEncryptionConfig(keys, "resources: [secrets]", "key"))
+	harness.Must(t, harness.WriteEncryptionConfig(others, "resources: [secrets]", "other"))
+	server := harness.Start(t, harness.Options{Kind: harness.Native, Flags: []string{"--encryption-config=" + keys}})
+	connect(t, server).commit(put("/registry/secrets/shop/db", 10))
+	from := "--from=etcd:" + server.ClientURL
+	expectText(t, keelson(t, "encryption", "inspect", from, "--keys="+keys).stdout, "secrets")
+	expectText(t, keelson(t, "encryption", "inspect", from, "--keys="+others).stderr, "set --encryption-config")
+}

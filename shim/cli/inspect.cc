@@ -1,6 +1,7 @@
 #include "shim/cli/inspect.h"
 
 #include <optional>
+#include <utility>
 
 #include "shim/cli/inspect_flags.h"
 #include "shim/cli/inspect_report.h"
@@ -26,7 +27,16 @@ absl::Status run_inspect(const FlagValues& values) {
   }
   KEELSON_RETURN_IF_ERROR(configure_access(flags.source, flags.source_client));
   ProgressLine line(parts.clock);
-  const auto store = migrate::read_store(flags.source, parts, report_progress(line));
+  auto store = migrate::read_store(flags.source, parts, report_progress(line));
+  // Keelson and kube-apiserver often share one file. It is tried only once a key is lacking, so
+  // that no KMS plugin of kube-apiserver is called without need.
+  const bool may_lack_key =
+      absl::IsFailedPrecondition(store.status()) && !values.is_set("encryption-config");
+  if (may_lack_key && keys) {
+    flags.source.encryption.file = flags.keys_file;
+    auto decrypted = migrate::read_store(flags.source, parts, report_progress(line));
+    if (decrypted.ok()) store = std::move(decrypted);
+  }
   line.end();
   if (!store.ok()) return store.status();
   migrate::State& state = **store;
