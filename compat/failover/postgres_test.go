@@ -126,8 +126,9 @@ func TestAServerIsNotItsOwnRival(t *testing.T) {
 	p := startPostgresPair(t)
 	first, second := p.proxy(), p.proxy()
 	second.Refuse(true)
-	harness.Must(t, p.start("creator", first.Port).Stop())
+	creator := p.start("creator", first.Port)
 	instance := p.start("a", first.Port, second.Port)
+	harness.Must(t, creator.Stop())
 	second.Refuse(false)
 	first.Refuse(true)
 	// Each survey, every 5 s, brings a session. The fifth comes after the grace period.

@@ -73,7 +73,7 @@ func TestAFailoverAfterACleanStopIsBumped(t *testing.T) {
 }
 
 // The former primary was shut down cleanly, and is the first to return. An instance without a position file must not reuse
-// the revisions of its successor.
+// the revisions of its successor. It bumps them, or does not start if its URL has that successor.
 func TestAFormerPrimaryIsBumpedAfterACleanRestart(t *testing.T) {
 	for name, stopsFirst := range map[string]bool{"instances moved on": false, "the successor is silent": true} {
 		t.Run(name, func(t *testing.T) {
@@ -92,6 +92,10 @@ func TestAFormerPrimaryIsBumpedAfterACleanRestart(t *testing.T) {
 			put(t, instance, "lost")
 			harness.Must(t, errors.Join(instance.Stop(), p.standby.Stop(), p.primary.Start()))
 			restartAsPatroniDoes(t, p.primary)
+			if stopsFirst {
+				expectRefusal(t, harness.PrepareForTest(t, harness.Options{Kind: harness.Postgres, Database: p.url(ports...)}), "may be a former primary")
+				return
+			}
 			harness.Must(t, p.start("b", ports...).AwaitLog(precaution, harness.Timeout))
 		})
 	}
@@ -116,6 +120,7 @@ func TestARecreatedDatabaseNeedsARestart(t *testing.T) {
 		harness.MustValue(p.primary.Exec("postgres", statement))(t)
 	}
 	harness.Must(t, instance.AwaitLog("recreated on purpose, restart this instance", harness.Timeout))
-	harness.Must(t, instance.Restart())
-	harness.Must(t, harness.Expect(revision(t, instance) == 1, "the store is not new"))
+	harness.Must(t, instance.Stop())
+	harness.StartAccepted(t, instance, "the server would start empty")
+	harness.Must(t, harness.Expect(revision(t, instance) > bump, "the new store repeats the revisions of the old one"))
 }

@@ -1,6 +1,7 @@
 #include "backends/sql/choice/prober.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "api/base/status.h"
@@ -16,12 +17,13 @@ constexpr base::Duration kPatienceAtStart = std::chrono::seconds(10);
 // A new connection may succeed where an earlier one hangs, but an overloaded server needs no more.
 constexpr int kMaxProbesPerAddress = 3;
 
-absl::StatusOr<int64_t> read_last_heartbeat(Session& session) {
-  KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> live,
-                           read_instances(session, kLiveMilliseconds));
-  int64_t last = 0;
-  for (const InstanceRow& each : live) last = std::max(last, each.read_at - each.heartbeat_age);
-  return last;
+// An instance that has just taken the server over may not have written a heartbeat yet.
+absl::StatusOr<int64_t> read_last_heartbeat(Session& session, const Takeover& takeover) {
+  KEELSON_ASSIGN_OR_RETURN(const int64_t last,
+                           session.query_integer("SELECT max(heartbeat) FROM {s}instances"));
+  KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
+  const int64_t latest = std::max(last, takeover.time);
+  return std::abs(now - latest) < kLiveMilliseconds ? latest : 0;
 }
 
 absl::Status read_copy(Session& session, base::Digests& digests, const Position& position,
@@ -42,9 +44,9 @@ absl::Status read_copy(Session& session, base::Digests& digests, const Position&
   if (head.process != out.identity.process) return other_server_error();
   out.head = head.at;
   KEELSON_ASSIGN_OR_RETURN(out.history, compare_history(session, digests, position, head));
-  // A failover waits for each round trip, so only an instance without a position makes this one.
-  if (position.seq == 0 && version != 1) {
-    KEELSON_ASSIGN_OR_RETURN(out.heartbeat, read_last_heartbeat(session));
+  // A failover waits for each round trip, so only an instance without a position makes these.
+  if (position.seq == 0) {
+    KEELSON_ASSIGN_OR_RETURN(out.heartbeat, read_last_heartbeat(session, out.takeover));
   }
   return absl::OkStatus();
 }
