@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "api/base/edit_distance.h"
 #include "api/kubernetes/keys.h"
 #include "api/kubernetes/resources.h"
 
@@ -23,6 +24,23 @@ bool matches(const ResourceName& name, const kubernetes::Resource& known) {
   return known.group == name.group && (name.any_resource() || known.name == name.resource);
 }
 
+// The built-in resource that a misspelled name most likely stands for, or null. Such a name matches
+// nothing at kube-apiserver, and so leaves in plaintext what it was meant to protect.
+const kubernetes::Resource* find_meant_resource(const ResourceName& name) {
+  const bool means_core_group = name.group == "v1" || name.group == "core";
+  const std::string_view group = means_core_group ? std::string_view() : name.group;
+  const kubernetes::Resource* closest = nullptr;
+  size_t limit = std::min<size_t>(name.resource.size() / 3, 2) + 1;
+  for (const kubernetes::Resource& each : kubernetes::built_in_resources()) {
+    if (each.group != group) continue;
+    const size_t distance = base::edit_distance(name.resource, each.name);
+    if (distance >= limit) continue;
+    limit = distance;
+    closest = &each;
+  }
+  return closest;
+}
+
 void add_prefixes(const ResourceName& name, const std::string& root, ResourcePrefixes& out) {
   bool known = name.any_resource();
   for (const kubernetes::Resource& each : kubernetes::built_in_resources()) {
@@ -33,6 +51,8 @@ void add_prefixes(const ResourceName& name, const std::string& root, ResourcePre
   if (!known && (name.group.empty() || !kubernetes::is_resource_directory(name.resource))) {
     out.inferred.push_back(root + name.resource + "/");
   }
+  if (const kubernetes::Resource* meant = known ? nullptr : find_meant_resource(name))
+    out.inferred.push_back(root + std::string(meant->directory) + "/");
   if (name.group.empty()) return;
   // Custom resources, their definitions and API services have their group in the path.
   out.exact.push_back(root + name.group + "/" + (name.any_resource() ? "" : name.resource + "/"));
@@ -83,14 +103,10 @@ std::string resource_warning(const ResourceName& name) {
   }
   // The group of a custom resource always has a dot.
   bool built_in_group = name.group.find('.') == std::string::npos || is_openshift(name.group);
-  std::string known, hint;
+  std::string known;
   for (const kubernetes::Resource& each : kubernetes::built_in_resources()) {
     built_in_group = built_in_group || each.group == name.group;
     if (matches(name, each)) known.append(known.empty() ? "" : ", ").append(each.name);
-    if (each.name.starts_with(name.resource) && each.name.size() <= name.resource.size() + 2) {
-      const ResourceName similar{std::string(each.name), std::string(each.group)};
-      hint = "; did you mean " + similar.text() + "?";
-    }
   }
   if (name.any_resource()) {
     if (!built_in_group) return "";
@@ -99,7 +115,11 @@ std::string resource_warning(const ResourceName& name) {
            (is_openshift(name.group) ? "prefixes: [/openshift.io/]" : "*.*");
   }
   if (!known.empty()) return "";
-  if (built_in_group) return "no such built-in resource is known" + hint;
+  if (const kubernetes::Resource* meant = find_meant_resource(name)) {
+    const ResourceName similar{std::string(meant->name), std::string(meant->group)};
+    return "no such built-in resource is known, so it is taken to mean " + similar.text();
+  }
+  if (built_in_group) return "no such built-in resource is known";
   return name.resource.ends_with('s') ? "" : "resource names are plural";
 }
 

@@ -27,7 +27,8 @@ absl::Status parse_resource(std::string_view text, ResourceName& out);
 struct ResourcePrefixes {
   std::vector<std::string> exact;  // no other resource is stored there
   // The default path of a built-in resource that this version does not know. It omits the group,
-  // so it could belong to a resource of the same name in another group.
+  // so it could belong to a resource of the same name in another group. Also the path of the
+  // resource that a misspelled name seems to mean.
   std::vector<std::string> inferred;
 };
 // `storage_prefix` is normalised by kubernetes::storage_root().

@@ -147,6 +147,18 @@ TEST(ResourcePaths, AnInferredPathNeverExemptsAnotherResource) {
   EXPECT_FALSE(encrypted({{"services.a.io", kAes}}, "/registry/services/specs/a"));
 }
 
+// A typo left the Secrets in plaintext, with only a warning.
+TEST(ResourcePaths, AMisspelledBuiltInIsEncrypted) {
+  const auto inferred = [](const ResourceName& name) {
+    return prefixes_of(name, "/registry").inferred;
+  };
+  const auto secrets = testing::Contains("/registry/secrets/");
+  for (const ResourceName& name : {ResourceName{"secret", ""}, {"secerts", ""}, {"secrets", "v1"}})
+    EXPECT_THAT(inferred(name), secrets) << name.text();
+  EXPECT_THAT(inferred({"secret", "example.com"}), Not(secrets));
+  EXPECT_THAT(inferred({"sec", ""}), Not(secrets));
+}
+
 TEST(ResourcePaths, DoubtfulNamesAreLogged) {
   const auto warnings = [](const std::string& names) {
     tests::QuietLogger logger;
@@ -155,7 +167,7 @@ TEST(ResourcePaths, DoubtfulNamesAreLogged) {
   };
   EXPECT_EQ(warnings("secrets, deployments.apps, widgets.example.com, '*.example.org'"), 0u);
   EXPECT_EQ(warnings("secret, secrets.v1, 'sec*', widget.example.com, '*.apps'"), 5u);
-  EXPECT_THAT(resource_warning({"secret", ""}), HasSubstr("did you mean secrets?"));
+  EXPECT_THAT(resource_warning({"secret", ""}), HasSubstr("taken to mean secrets"));
   // *.* covers only the storage prefix.
   EXPECT_THAT(resource_warning({"*", "user.openshift.io"}), HasSubstr("[/openshift.io/]"));
 }
