@@ -14,10 +14,11 @@ namespace keelson::cli {
 namespace {
 
 std::string restored_text(const RestoreFlags& flags, const backup::RestoreReport& point,
-                          const migrate::Fingerprint& store) {
+                          const migrate::Report& report) {
   std::string out = absl::StrFormat("Restored %s.\nWrote and verified %s: %s.\n", point_text(point),
-                                    shown(flags.destination.to), describe(store));
-  if (point.encrypted) out += "The data is encrypted: start the server with --encryption-config.\n";
+                                    shown(flags.destination.to), describe(report.destination));
+  if (report.encrypted)
+    out += "The data is encrypted: start the server with --encryption-config.\n";
   if (!flags.source.several_members) return out;
   const std::optional<absl::Time>& time = flags.source.target.time;
   return out +
@@ -41,8 +42,8 @@ absl::Status restore_store(const RestoreFlags& flags, BackupAccess& access, bool
   nlohmann::ordered_json result = point_json(point);
   result["store_revision"] = report.destination.revision;
   result["keys"] = report.destination.keys;
-  result["encrypted"] = point.encrypted;
-  print_result(json ? json_line(result) : restored_text(flags, point, report.destination));
+  result["encrypted"] = report.encrypted;
+  print_result(json ? json_line(result) : restored_text(flags, point, report));
   return absl::OkStatus();
 }
 
@@ -59,6 +60,7 @@ absl::Status run_restore(const FlagValues& values) {
   if (flags.keys) wanted.server = EndpointUse::kChange;
   KEELSON_RETURN_IF_ERROR(access.open(values, wanted));
   KEELSON_RETURN_IF_ERROR(configure_access(flags.destination, {}));
+  flags.destination.encryption = encryption_options(values);
   constexpr int kAttempts = 3;
   for (int attempt = 1;; ++attempt) {
     backup::RestoreReport point;

@@ -121,12 +121,6 @@ absl::Status BackupSource::replay(const RestorePoint& point, const FullName& ful
   report_.time = options_.target.revision
                      ? applied
                      : options_.target.time.value_or(extent_of(timeline).last_time);
-  report_.encrypted = newest_keys->encrypts();
-  if (!report_.encrypted && reader_.has_keys() && !options_.only) {
-    report_.notes.emplace_back(
-        "nothing was encrypted at this restore point, so the new store holds plaintext until a "
-        "server with --encryption-config has encrypted it");
-  }
   state.encrypt_with(newest_keys);
   return absl::OkStatus();
 }

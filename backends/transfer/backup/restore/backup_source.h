@@ -33,7 +33,6 @@ struct RestoreReport {
   int64_t bump = 0;
   std::string full_path;
   size_t segments = 0;
-  bool encrypted = false;
   bool expired = false;            // load() failed, and its full backup is gone: a newer one may do
   std::vector<std::string> notes;  // sentences for the operator
 };
