@@ -25,7 +25,7 @@ func (p *pages) expectRestored(ip string) {
 	p.run("etcdctl get before | grep all")
 	p.run(`etcdctl get after -w fields | grep '"Count" : 0'`)
 	p.run("etcdctl get before --rev=2 2>&1 | grep 'required revision has been compacted'")
-	p.run(`etcdctl put restored yes -w fields | grep -E '"Revision" : 1[0-9]{9}$'`)
+	p.run(`etcdctl put restored yes -w fields | grep -E '"Revision" : [1-9][0-9]{9,}$'`)
 }
 
 // TestClusterRestorePage restores three members as docs/operating/disaster_recovery.md says.

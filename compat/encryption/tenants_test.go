@@ -37,7 +37,10 @@ func TestSecretsUnderAnotherPrefix(t *testing.T) {
 			r.ask("verify")
 			r.expectFound(canary, false)
 			r.restart("--encryption-config=" + r.config)
-			r.expectValues(r.client)
+			for key, value := range r.values {
+				found := harness.MustValue(r.client.Get(t.Context(), key))(t).Kvs
+				harness.Must(t, harness.Expect(len(found) == 1 && string(found[0].Value) == value, "%s is %v", key, found))
+			}
 		})
 	}
 }

@@ -96,6 +96,7 @@ func TestTheServerFindsTheCopyOrRefuses(t *testing.T) {
 		two := options
 		two.Flags = []string{"--backend-schema=two"}
 		onServer(t, two, wanted)
+		options.Dir = t.TempDir()
 		harness.Start(t, options) // a second cluster beside one that is in service
 	})
 	t.Run("the default file", func(t *testing.T) {

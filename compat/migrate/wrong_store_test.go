@@ -126,12 +126,9 @@ func TestAnUnusedMemberIsNoStore(t *testing.T) {
 // kine has no data directory, so its users start several in one working directory.
 func TestKineFlagsShareAWorkingDirectory(t *testing.T) {
 	t.Parallel()
-	binary, folder := harness.MustValue(harness.KeelsonBinary())(t), t.TempDir()
+	folder := t.TempDir()
 	for range 2 {
-		s := harness.PrepareForTest(t, harness.Options{Kind: harness.Kine, Binary: binary, Database: newDatabase(t),
-			Before: []string{"env", "--chdir=" + folder}})
-		harness.Must(t, s.Start())
-		harness.Must(t, s.Stop())
+		harness.Must(t, harness.Start(t, withEndpoint(t, folder, newDatabase(t))).Stop())
 	}
 	harness.MustValue(os.Stat(filepath.Join(folder, "default.etcd", "sql_position.json")))(t)
 }
@@ -147,15 +144,16 @@ func TestKineHasWrittenSinceTheCopy(t *testing.T) {
 			harness.Must(t, newLoader(1).loadAsAPIServer(kine, 20))
 			expectFailure(t, "kine-"+url, "snapshot:"+filepath.Join(t.TempDir(), "copy"), "stop kine")
 			harness.Must(t, kine.Stop())
-			mustMigrate(t, "kine-"+url, url)
-			s := harness.Start(t, harness.Options{Kind: kind, Database: url, Flags: []string{"--backend-url=" + url}})
+			const schema = "--backend-schema=store" // one named after kine's role would hide its table from kine
+			mustMigrate(t, "kine-"+url, url, schema)
+			s := harness.Start(t, harness.Options{Kind: kind, Database: url, Flags: []string{"--backend-url=" + url, schema}})
 			harness.Must(t, s.Stop())
 
 			harness.Must(t, kine.Start())
 			harness.Must(t, newLoader(2).loadAsAPIServer(kine, 20))
 			harness.Must(t, kine.Stop())
 			harness.StartAccepted(t, s, "kine has written to its table")
-			s.Flags = s.Flags[:1]
+			s.Flags = s.Flags[:2]
 			harness.Must(t, s.Restart())
 		})
 	}
