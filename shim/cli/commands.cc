@@ -130,7 +130,7 @@ constexpr Command kCommands[] = {
      .summary = "Rotate the data encryption keys of a running server",
      .description = "Creates new seeds for the data encryption keys (DEKs) and re-encrypts stored "
                     "values in the background. In a native cluster, each member has its own seeds: "
-                    "add --cluster.",
+                    "add --cluster, or --cluster=false to leave the other members out.",
      .flags = kRotateFlags,
      .handler = run_encryption_rotate},
     {.path = "encryption verify",

@@ -106,6 +106,11 @@ DoctorReport examine(const client::Target& target, const DoctorRequest& request)
 
 }  // namespace
 
+std::optional<base::Backend> backend_of(const client::Target& target) {
+  const absl::StatusOr<DoctorReport> report = request_doctor_report(target, {});
+  return report.ok() ? base::parse_backend(report->backend) : std::nullopt;
+}
+
 absl::Status run_doctor(const FlagValues& flags) {
   KEELSON_ASSIGN_OR_RETURN(const ClientFlags client_flags, read_client_flags(flags, true));
   const Severity limit =

@@ -4,7 +4,9 @@
 
 #include <chrono>
 
+#include "absl/strings/str_join.h"
 #include "api/proto/encryption.grpc.pb.h"
+#include "shim/cli/doctor.h"
 #include "shim/cli/encryption_report.h"
 #include "shim/cli/endpoint.h"
 #include "shim/cli/password_prompt.h"
@@ -17,6 +19,22 @@ namespace {
 // The server reads all stored data before it responds.
 constexpr base::Duration kEncryptionTimeout = std::chrono::minutes(10);
 
+// Each member of a native cluster has its own seeds, and a leaked key opens those that stay.
+absl::Status check_no_member_is_left_out(const FlagValues& flags, const ClientFlags& client_flags) {
+  if (flags.is_set("cluster")) return absl::OkStatus();
+  KEELSON_ASSIGN_OR_RETURN(
+      const std::vector<Endpoint> endpoints,
+      parse_endpoints(flags, client_flags, process_environment, EndpointUse::kChange));
+  for (const Endpoint& endpoint : endpoints) {
+    const std::vector<std::string> others = members_not_among(endpoints, endpoint.target);
+    if (others.empty() || backend_of(endpoint.target) != base::Backend::kNative) continue;
+    return absl::FailedPreconditionError(
+        "these members would keep their DEK seeds: " + absl::StrJoin(others, ", ") +
+        "; nothing was rotated: add --cluster, or --cluster=false to leave them out");
+  }
+  return absl::OkStatus();
+}
+
 // Calls `method` on each server, and prints what `format` makes of the response.
 template <typename Request, typename Response, typename Format>
 absl::Status call_servers(const FlagValues& flags, EndpointUse use,
@@ -27,6 +45,8 @@ absl::Status call_servers(const FlagValues& flags, EndpointUse use,
   KEELSON_ASSIGN_OR_RETURN(ClientFlags client_flags,
                            parse_client_flags(flags, process_environment, true));
   KEELSON_RETURN_IF_ERROR(prompt_for_password(client_flags));
+  const bool rotates = use == EndpointUse::kChange;
+  if (rotates) KEELSON_RETURN_IF_ERROR(check_no_member_is_left_out(flags, client_flags));
   const auto call = [&](const Endpoint& server, std::string& output) -> absl::Status {
     KEELSON_ASSIGN_OR_RETURN(const auto connection,
                              client::Connection::open(server.target, kEncryptionTimeout));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -132,11 +133,15 @@ absl::StatusOr<Endpoint> any_of_endpoints(const std::vector<Endpoint>& endpoints
   return endpoints.size() == 1 ? endpoints.front() : first_responding(endpoints, unused);
 }
 
+std::string member_name(const etcdserverpb::Member& member) {
+  return member.name().empty() ? base::hex16(member.id()) : member.name();
+}
+
 // The URL at which the member itself responds. Members that advertise the default, localhost, all
 // lead to the same server. If none responds, the command finds out why.
 Server locate_member(const etcdserverpb::Member& member, uint64_t cluster_id,
                      const FlagValues& flags, const ClientFlags& client_flags) {
-  const std::string name = member.name().empty() ? base::hex16(member.id()) : member.name();
+  const std::string name = member_name(member);
   Server out{name, {}, absl::UnavailableError("the member has not started, and has no client URL")};
   for (const std::string& url : member.clienturls()) {
     const absl::StatusOr<Endpoint> endpoint = make_endpoint(url, flags, client_flags);
@@ -266,6 +271,21 @@ absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags, Endpoint
                            parse_endpoints(flags, client_flags, process_environment, use));
   KEELSON_ASSIGN_OR_RETURN(Endpoint endpoint, any_of_endpoints(endpoints));
   return std::move(endpoint.target);
+}
+
+std::vector<std::string> members_not_among(const std::vector<Endpoint>& endpoints,
+                                           const client::Target& server) {
+  std::set<uint64_t> reached;
+  for (const Endpoint& endpoint : endpoints) {
+    if (const auto listed = list_members(endpoint.target); listed.ok())
+      reached.insert(listed->header().member_id());
+  }
+  const MemberListResponse listed = list_members(server).value_or(MemberListResponse());
+  std::vector<std::string> out;
+  for (const etcdserverpb::Member& member : listed.members()) {
+    if (!reached.contains(member.id())) out.push_back(member_name(member));
+  }
+  return out;
 }
 
 absl::Status run_on_servers(const FlagValues& flags, const ClientFlags& client_flags,

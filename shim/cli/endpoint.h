@@ -42,6 +42,11 @@ absl::StatusOr<std::vector<Endpoint>> parse_endpoints(const FlagValues& flags,
 // May prompt for a password.
 absl::StatusOr<client::Target> endpoint_target(const FlagValues& flags, EndpointUse use);
 
+// The names of the members of the server's cluster at which none of `endpoints` responds. Empty if
+// the server does not list them.
+std::vector<std::string> members_not_among(const std::vector<Endpoint>& endpoints,
+                                           const client::Target& server);
+
 // Sets `output` to a table or a JSON object, as --write-out asks. It may do so and also fail.
 using ServerCommand = absl::FunctionRef<absl::Status(const Endpoint& server, std::string& output)>;
 
