@@ -15,14 +15,14 @@ func TestFlagsBesideAConfigurationFile(t *testing.T) {
 	server := harness.MustValue(harness.Prepare(harness.Options{Kind: harness.Memory, Dir: t.TempDir()}))(t)
 	t.Cleanup(server.Kill)
 	lines := []string{"# with the line ends of classic Mac OS", "backend: memory", "listen-client-urls: " + server.ClientURL,
-		"advertise-client-urls: " + server.ClientURL, "quota-backend-bytes: 512Mi", "auto-compaction-retention: 7d", "backup_url: /b"}
+		"advertise-client-urls: " + server.ClientURL, "quota-backend-bytes: 512Mi", "auto-compaction-retention: 7d", "log_level: info"}
 	file := writeFile(t, filepath.Join(t.TempDir(), "config.yaml"), []byte(strings.Join(lines, "\r")))
-	server.Flags = []string{"--config-file=" + file, "--backup-url=/backups", "--discovery-password=hunter2"}
+	server.Flags = []string{"--config-file=" + file, "--log-level=debug", "--discovery-password=hunter2"}
 	harness.Must(t, server.Start())
 
-	expectText(t, server.Log(), `"msg":"flag is ignored because a configuration file is used","flag":"--backup-url"`)
+	expectText(t, server.Log(), `"msg":"flag is ignored because a configuration file is used","flag":"--log-level"`)
 	report := doctor(t, endpoint(server)).
-		expect("configuration", "warning", "--backup-url", "--discovery-password", "Did you mean backup-url").
+		expect("configuration", "warning", "--log-level", "--discovery-password", "Did you mean log-level").
 		expect("configuration", "info", "--listen-client-urls").
 		expect("quota", "ok", "512.0 MiB").expect("compaction", "ok", "retains 7 days")
 	if text := fmt.Sprint(report.Findings, server.Log()); strings.Contains(text, "hunter2") {

@@ -28,6 +28,9 @@ func WriteEncryptionConfig(path, selector string, keys ...string) error {
 // Encryption runs `keelson encryption` of the server's own binary against it and returns the output.
 func (s *Server) Encryption(command string, flags ...string) (string, error) {
 	arguments := append([]string{"encryption", command, "--endpoint=" + s.ClientURL}, flags...)
+	if command == "rotate" {
+		arguments = append(arguments, "--cluster=false") // it is about this server alone
+	}
 	if s.TLS != nil {
 		arguments = append(arguments, s.TLS.ClientFlags()...)
 	}

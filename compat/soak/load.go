@@ -153,7 +153,7 @@ func (r *round) chooseChore() job {
 		chores["a full backup"] = func(ctx context.Context) { _, _ = r.commandAt(ctx, m, "backup", "now") }
 	}
 	if r.reencrypts() {
-		chores["a DEK rotation"] = func(ctx context.Context) { _, _ = r.commandAt(ctx, m, "encryption", "rotate") }
+		chores["a DEK rotation"] = func(ctx context.Context) { _, _ = r.commandAt(ctx, m, "encryption", "rotate", "--cluster=false") }
 	}
 	name := slices.Sorted(maps.Keys(chores))[r.random.IntN(len(chores))]
 	return func(ctx context.Context) {

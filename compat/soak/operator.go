@@ -84,7 +84,7 @@ func rotateKeys(r *round) {
 	r.configureKeys(r.keys...)
 	for _, m := range r.members {
 		r.retry(m.Name+" rotates its data encryption keys", func(ctx context.Context) error {
-			_, err := r.commandAt(ctx, m, "encryption", "rotate")
+			_, err := r.commandAt(ctx, m, "encryption", "rotate", "--cluster=false")
 			return err
 		})
 	}

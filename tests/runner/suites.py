@@ -209,7 +209,7 @@ ESSENTIAL = [
     BY_NAME["sim"],
     _share("conformance", 65, "Etcd|" + BACKENDS, ("etcd",)),
     _share("cluster", 45, "Accidents|LeaderFaults"),
-    _share("encryption", 45, "NoSecretIsFound", ETCD_CLI),
+    _share("encryption", 50, "NoSecretIsFound|ACopyStaysEncrypted|ANewMemberNeedsTheKeys", ETCD_CLI),
     _share("backup", 10, "RevisionsHistoryAndLeases|EncryptedBackups"),
     _share("kube", 25, "TLS|LeaderKills", ("kube-apiserver",)),
 ]
@@ -219,8 +219,10 @@ REQUIRED = [
     *ESSENTIAL,
     _share("released", 50, "Stores|Cluster|Backups|MissingWrites|Names", packages=("xz-utils",)),
     _share("sql", 25, "EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|AnOlderStateIsFollowed|"
-                      "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase|MySQLPasswordIsNotSentInPlaintext"),
-    _share("migrate", 30, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory", ETCD_CLI),
+                      "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase|MySQLPasswordIsNotSentInPlaintext|"
+                      "MySQLOnAnotherHostNeedsTLS"),
+    _share("migrate", 45, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory|AMissingStoreIsRefused|"
+                          "ABackendIsChangedOnlyByAMigration|ASourceInUseIsRefused|ARestoredSnapshotIsBumped", ETCD_CLI),
     _share("access", 25, "PermissionMatrix|MatrixIsComplete|TokenWorksOnEveryMember|Restart", ("etcd", "etcdctl")),
     replace(BY_NAME["soak"], share="one round", seconds=110,
             selections=(Selection("soak", "-duration=90s -seed-from-commit"),)),
@@ -236,10 +238,11 @@ CI = [
     *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
                                  "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
     _share("backup", 40, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles|MembersStartOneTimeline|"
-                         "StoreOlderThanItsBackup|LateHead", packages=VENV),
+                         "StoreOlderThanItsBackup|AcceptedStore|EmptiedDestination|LateHead", packages=VENV),
     _share("cluster", 55, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage|EtcdStartsAfterAPowerCut|"
                           "Tutorial|ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce|"
-                          "ForceKeepsTheLastWrite|OneRestoredMemberIsRefused", ETCD_CLI),
+                          "ForceKeepsTheLastWrite|OneRestoredMemberIsRefused|AMemberOutsideItsQuorumServesOnlyInspection",
+           ETCD_CLI),
     _share("failover", 35, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary|NoInstanceStartsOnAFencedPrimary"),
     _share("etcdctl", 15, "Scripts|AlarmStopsWritesUntilDisarmed|SnapshotUnderLoad", ETCD_CLI),
     _share("scale", 15, "ATornCopyIsRejected|ACorruptValueIsNeverServed|EtcdContinuesAfterAKill", ETCD_CLI),
@@ -254,7 +257,8 @@ CI = [
             selections=(Selection("swap", "-skip=^Test(Calibration|Recipe.*)$"), Selection("stores"), Selection("figures"))),
     _share("undo", 120, "Accidents|KilledUndoUnderBothEncryptions|HistoryOfRealObjects|DiffHidesWhatIsEncryptedLater|"
                         "ARestoredNodePortIsTaken|GoingBackSparesClaimsAndJobs|RestoreNeedsOnlyTheKeysOfItsPrefix|"
-                        "RestoreSkipsWhatWouldDoHarm", BY_NAME["undo"].tools),
+                        "RestoreSkipsWhatWouldDoHarm|RestoreLeavesLocksToTheirHolders|RestoreGivesNoNodePortTwice|"
+                        "DryRunSeesTheAlarm|DiffHidesEncryptedValuesOfEverySource|NamesStayText", BY_NAME["undo"].tools),
     BY_NAME["metrics"],
     BY_NAME["deploy"],
     _programs("tsan", 90, "backends_contract_test", "transport_test", "shim_watch_test"),

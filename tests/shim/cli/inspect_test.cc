@@ -67,7 +67,7 @@ TEST(InspectFlags, UsageErrorsNameTheFlag) {
   EXPECT_EQ(inspect_error("--keys="), "--keys requires a file");
   EXPECT_EQ(inspect_error("--keys"), "--keys requires a value");
   EXPECT_EQ(inspect_error("--while-in-use"),
-            "--while-in-use requires a kine-sqlite, kine-postgres or kine-mysql source");
+            "--while-in-use requires an etcd, kine-sqlite, kine-postgres or kine-mysql source");
   EXPECT_EQ(inspect_error("--cert=/c"), "--cert and --key must be set together");
 }
 

@@ -49,14 +49,27 @@ TEST(MigrateFlags, DefaultsAreThoseOfANewMember) {
   EXPECT_EQ(options.from, (migrate::Endpoint{migrate::Kind::kSnapshot, "/a/b.db"}));
   EXPECT_EQ(options.to, (migrate::Endpoint{migrate::Kind::kNative, "/data"}));
   EXPECT_FALSE(options.skip_hash_check);
-  EXPECT_FALSE(options.mark_compacted);
-  EXPECT_EQ(options.bump_revision, 0);
+  EXPECT_TRUE(options.bump_by_clock);
+  EXPECT_TRUE(options.mark_compacted);
+  EXPECT_FALSE(options.decrypt);
   EXPECT_EQ(options.postgres_schema, "keelson");
   EXPECT_EQ(options.member.name, "default");
   EXPECT_THAT(options.member.peer_urls, ElementsAre("http://localhost:2380"));
   EXPECT_EQ(options.member.cluster_token, "etcd-cluster");
   EXPECT_EQ(outcome.flags.source_client.tls.ca_file + outcome.flags.source_client.tls.cert_file,
             "");
+}
+
+TEST(MigrateFlags, OnlyARestoredSnapshotIsBumpedByDefault) {
+  for (const Outcome& outcome :
+       {parse({"--from=native:/a", "--to=sqlite:/b"}),
+        parse({"--from=snapshot:/a", "--to=snapshot:/b"}),
+        parse({"--from=snapshot:/a", "--to=native:/b", "--bump-revision=0"})}) {
+    ASSERT_EQ(outcome.error, "");
+    EXPECT_FALSE(outcome.flags.options.bump_by_clock);
+    EXPECT_FALSE(outcome.flags.options.mark_compacted);
+    EXPECT_EQ(outcome.flags.options.bump_revision, 0);
+  }
 }
 
 TEST(MigrateFlags, EveryFlagIsTaken) {
@@ -175,7 +188,8 @@ TEST(MigrateFlags, UsageErrorsNameTheFlag) {
   EXPECT_EQ(error_with({"--skip-hash-check=yes"}), "--skip-hash-check must be true or false");
   EXPECT_EQ(error_with({"--cert=/c"}), "--cert and --key must be set together");
   EXPECT_EQ(error_with({"--key=/k"}), "--cert and --key must be set together");
-  EXPECT_EQ(error_with({"--mark-compacted"}), "--mark-compacted requires --bump-revision");
+  EXPECT_EQ(error_with({"--mark-compacted", "--bump-revision=0"}),
+            "--mark-compacted requires --bump-revision");
   EXPECT_EQ(error_with({"--name=m\xfcller"}), "--name contains invalid UTF-8");
 }
 
