@@ -23,6 +23,8 @@ struct MaintainedLog {
              .client_urls = {},
              .checkpoint_bytes = 1,
              .data_dir = "",
+             .backend = "",
+             .admit = nullptr,
              .fatal = {}},
             database,
             5} {
