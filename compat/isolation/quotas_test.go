@@ -195,6 +195,22 @@ func TestMetricsOfTenants(t *testing.T) {
 	}
 }
 
+// As under kubeadm, the port for metrics needs no certificate. It named the tenants that the client port keeps to itself.
+func TestMetricsBesideClientCertificates(t *testing.T) {
+	t.Parallel()
+	file := newQuotaFile(t, `{prefix: "/*/{resource}/*/", keys: 200}`)
+	for prefix, flags := range map[string][]string{
+		"rule 1":                    {"--listen-metrics-urls=http://" + harness.FreeAddress(t)},
+		"/acme/pods/takeover-plan/": {"--listen-metrics-urls=https://" + harness.FreeAddress(t)},
+	} {
+		options := file.options(harness.Memory, flags...)
+		options.TLS = harness.MutualTLS(t)
+		s := harness.Start(t, options)
+		harness.Must(t, put(t, harness.Connect(t, s), "/acme/pods/takeover-plan/a", 100))
+		awaitMetric(t, s, quotaSeries("used", "keys", prefix), 1)
+	}
+}
+
 // The keys are counted anew while they change: for new rules, after a restart, and after a snapshot from the leader.
 func TestUsageStaysExact(t *testing.T) {
 	t.Parallel()

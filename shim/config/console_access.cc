@@ -12,10 +12,21 @@ bool is_local(const Url& url) {
   return url.socket_file() || is_loopback_host(url.host);
 }
 
+namespace {
+
+bool has_open_url(const std::vector<Url>& urls, const ClientTls& tls) {
+  return std::ranges::any_of(
+      urls, [&](const Url& url) { return !url.socket_file() && !demands_certificate(url, tls); });
+}
+
+}  // namespace
+
 bool client_port_is_open(const Config& config) {
-  return std::ranges::any_of(config.listen_client, [&](const Url& url) {
-    return !url.socket_file() && !demands_certificate(url, config.tls);
-  });
+  return has_open_url(config.listen_client, config.tls);
+}
+
+bool metrics_port_admits_more(const Config& config) {
+  return !client_port_is_open(config) && has_open_url(config.listen_metrics, config.tls);
 }
 
 absl::Status check_console_urls(const Config& config) {

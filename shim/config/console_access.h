@@ -1,5 +1,5 @@
 // The console shows keys and values, so its listeners admit nobody whom the client port keeps out.
-// Pure.
+// A port for metrics may, and then shows no names. Pure.
 #pragma once
 
 #include "absl/status/status.h"
@@ -15,6 +15,9 @@ bool is_local(const Url& url);
 
 // Whether some client URL needs neither a certificate nor access to a socket's file.
 bool client_port_is_open(const Config& config);
+
+// Whether some URL of --listen-metrics-urls admits users whom the client port keeps out.
+bool metrics_port_admits_more(const Config& config);
 
 // InvalidArgument, with the remedy, for a URL of --listen-console-urls that would admit too much.
 absl::Status check_console_urls(const Config& config);

@@ -351,7 +351,8 @@ constexpr FlagSpec kFlags[] = {
     {"quota-metrics-by-rule", kBool, "false", "quota-metrics-by-rule", kBuilt, kKeelson,
      "Label the quota metrics with the rules of --quota-config, so that they name no namespace."},
     {"metrics-name-tenants", kBool, "false", "metrics-name-tenants", kBuilt, kKeelson,
-     "Keep prefixes and namespaces in /metrics, which needs no login, while auth is enabled."},
+     "Keep prefixes and namespaces in /metrics, which needs no login, although the client port "
+     "demands a login or a certificate."},
     {"enable-core-dumps", kBool, "false", "enable-core-dumps", kBuilt, kKeelson,
      "Let a crash write a core file, which has the stored values in plaintext."},
     {"fair-scheduling", kBool, "true", "fair-scheduling", kBuilt, kKeelson,

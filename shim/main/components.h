@@ -8,6 +8,7 @@
 #include "backends/state/store/make_store.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "shim/auth/authenticator.h"
+#include "shim/config/console_access.h"
 #include "shim/main/event_sinks.h"
 #include "shim/main/startup.h"
 #include "shim/quota/quotas.h"
@@ -32,12 +33,13 @@ struct Components {
   rpc::ServiceContext& context;
   transport::MethodTable& methods;  // likewise
 
-  // /metrics needs no login, so it must not tell what auth keeps from an anonymous client. The
-  // result is thread-safe.
+  // /metrics needs no login, so it must not tell what auth or the client port keeps from an
+  // anonymous client. The result is thread-safe.
   std::function<bool()> metrics_hide_tenants() const {
     const bool names_tenants = startup.flags().boolean("metrics-name-tenants");
-    return [names_tenants, &served = store.store()] {
-      return !names_tenants && served.auth_required();
+    const bool admits_more = config::metrics_port_admits_more(startup.config);
+    return [names_tenants, admits_more, &served = store.store()] {
+      return !names_tenants && (admits_more || served.auth_required());
     };
   }
 };
