@@ -8,9 +8,29 @@
 
 namespace keelson::config {
 
+namespace {
+
+struct Synonym {
+  std::string_view written, flag;
+};
+
+// What kube-apiserver and earlier releases of etcd call the settings that protect data.
+constexpr Synonym kSynonyms[] = {
+    {"encryption-provider-config", "encryption-config"},
+    {"encryption-config-file", "encryption-config"},
+    {"client-transport-security.ca-file", "trusted-ca-file"},
+    {"client-transport-security.client-ca-file", "trusted-ca-file"},
+    {"peer-transport-security.ca-file", "peer-trusted-ca-file"},
+    {"peer-transport-security.client-ca-file", "peer-trusted-ca-file"}};
+
+}  // namespace
+
 const FlagSpec* similar_flag(std::string_view name) {
   std::string wanted = absl::AsciiStrToLower(std::string(name));
   std::ranges::replace(wanted, '_', '-');
+  for (const Synonym& synonym : kSynonyms) {
+    if (wanted == synonym.written) wanted = synonym.flag;
+  }
   const FlagSpec* best = nullptr;
   size_t limit = std::min<size_t>(wanted.size() / 4, 2) + 1;
   for (const FlagSpec& spec : flag_table()) {

@@ -187,10 +187,11 @@ std::string where_key_belongs(const FlagSpec& flag) {
          std::string(flag.yaml.substr(0, dot)) + "?";
 }
 
+constexpr char kSeparatorAdvice[] = "Write a colon and a space after the key.";
+
 std::string unknown_key_advice(const std::string& section, const std::string& key) {
   if (key == "<<") return "Merge keys are not supported. Write the settings out.";
-  if (key.find_first_of(":=") != std::string::npos)
-    return "Write a colon and a space after the key.";
+  if (key.find_first_of(":=") != std::string::npos) return kSeparatorAdvice;
   const FlagSpec* meant = meant_flag(section, key);
   return meant ? where_key_belongs(*meant) : "Remove it, or look up the key in the flag reference.";
 }
@@ -205,7 +206,7 @@ class SettingFinder {
     if (!map.IsMap() || depth > kMaxDepth || !visited_.emplace(map.Mark().pos, depth).second)
       return;
     for (const auto& pair : map) {
-      if (!pair.first.IsScalar() || kind_of(pair.second) == Kind::kNull) continue;
+      if (!pair.first.IsScalar()) continue;
       const std::string& key = pair.first.Scalar();
       if (!pair.second.IsMap()) {
         add(section, pair.first, pair.second);
@@ -222,16 +223,23 @@ class SettingFinder {
  private:
   void add(const std::string& section, const YAML::Node& key, const YAML::Node& value) {
     // Without a space after its colon, a key includes the value, which may be secret.
-    const std::string name = key.Scalar().substr(0, key.Scalar().find_first_of(":="));
+    const size_t separator = key.Scalar().find_first_of(":=");
+    const bool includes_value = separator != std::string::npos;
+    if (!includes_value && kind_of(value) == Kind::kNull) return;
+    const std::string name = key.Scalar().substr(0, separator);
     const FlagSpec* flag = meant_flag(section, name);
     if (flag == nullptr) return;
     // In a file of etcd, "endpoints" is no misspelling of kine's flag.
     if (flag->group == FlagGroup::kKine && flag->name != name) return;
+    const std::string place = absl::StrCat("line ", key.Mark().line + 1, ": the key ", name);
+    if (includes_value) {
+      found_.push_back({flag, key.Scalar().substr(separator + 1), place, kSeparatorAdvice});
+      return;
+    }
     const std::string path = section.empty() ? name : section + "." + name;
     const bool is_in_place = base::equal_ignoring_case(path, flag->yaml);
     found_.push_back(
-        {flag, flag_text(*flag, value).value_or(value.Scalar()),
-         absl::StrCat("line ", key.Mark().line + 1, ": the key ", name),
+        {flag, flag_text(*flag, value).value_or(value.Scalar()), place,
          is_in_place ? "Write each key and section once, in one YAML document, without merge keys."
                      : where_key_belongs(*flag)});
   }

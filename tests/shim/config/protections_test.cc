@@ -37,6 +37,10 @@ TEST(Protections, AKeyThatIsNotReadStopsTheStart) {
   const std::pair<const char*, const char*> cases[] = {
       {"encryption_config: /a", "Did you mean encryption-config, at the top level?"},
       {"name: a\nbackup-uri: /a", "line 2: the key backup-uri"},
+      {"name: a\nencryption-config:/a\n", "Write a colon and a space"},
+      {"name: a\nencryption-config=/a\n", "Write a colon and a space"},
+      {"encryption-provider-config: /a", "Did you mean encryption-config"},
+      {"client-transport-security: {ca-file: /a}", "Did you mean trusted-ca-file"},
       {"backup: {url: /a}", "Did you mean backup-url"},
       {"client-transport-security: {encryption-config: /a}", "at the top level"},
       {"client-cert-auth: true", "indented under client-transport-security"},
@@ -61,6 +65,8 @@ TEST(Protections, WhatEtcdRunsSafelyStillStarts) {
           "peer-transport-security: " + tls + ", client-cert-auth: true}\n" +
           "client-cert-auth: true\ntrusted-ca-file: /other\npeer-client-cert-auth: true\n" +
           "experimental-initial-corrupt-check: true\nlogger: zap",
+      // Written for etcd 3.3, which had both.
+      "client-transport-security: " + tls + ", ca-file: /ca}",
       // The CA alone demands certificates.
       "peer-transport-security: " + tls + ", peer-client-cert-auth: true}",
       "peer-transport-security: {peer-client-cert-auth: false, ca-file: }\ntrusted-ca-file: ''",
