@@ -365,6 +365,7 @@ void KeyManager::poll() {
 }
 
 void KeyManager::start(base::Threads& threads) {
+  if (keys()->found_plaintext()) pending_.set(1);
   if (!options_.file.empty()) thread_ = threads.start("keys", [this] { run(); });
 }
 

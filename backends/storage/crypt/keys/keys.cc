@@ -21,6 +21,12 @@ bool begins_with_resource(std::string_view path) {
   return is_api_group || kubernetes::starts_with_built_in(path);
 }
 
+// Whether `path` is at most RESOURCE/NAMESPACE/NAME. Any longer one may begin with a further part
+// of a prefix, which can be named like a resource or an API group.
+bool is_built_in_object(std::string_view path) {
+  return kubernetes::starts_with_built_in(path) && std::ranges::count(path, '/') <= 2;
+}
+
 }  // namespace
 
 Keys::Keys(const ConfiguredKeys& configured, Keyring keyring, std::vector<WriteRule> rules,
@@ -70,7 +76,7 @@ const WriteRule* Keys::rule_of_prefix(std::string_view key) const {
 const WriteRule* Keys::rule_under_other_root(std::string_view key) const {
   constexpr int kMaxRootDirectories = 8;
   const std::string& root = keyring_.root.empty() ? configuration_.root : keyring_.root;
-  const bool is_own_object = key.starts_with(root) && begins_with_resource(key.substr(root.size()));
+  const bool is_own_object = key.starts_with(root) && is_built_in_object(key.substr(root.size()));
   if (root.empty() || is_own_object || !key.starts_with('/')) return nullptr;
   std::string moved;
   size_t slash = 0;

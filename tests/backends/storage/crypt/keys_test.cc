@@ -208,10 +208,12 @@ TEST(OtherRoots, FollowTheRuleOfTheirResource) {
   Keyring keyring;
   Keys keys;
   ASSERT_EQ(setting.run(keyring, keys), "");
-  for (const char* key : {"/kubernetes.io/secrets/shop/a", "/secrets/shop/a",
-                          "/registry/tenant/secrets/shop/a", "/a/b.example.com/c/d/secrets/shop/a"})
+  for (const char* key :
+       {"/kubernetes.io/secrets/shop/a", "/secrets/shop/a", "/registry/tenant/secrets/shop/a",
+        "/a/b.example.com/c/d/secrets/shop/a", "/registry/prod.example.com/secrets/shop/a",
+        "/registry/events/secrets/shop/a"})
     EXPECT_EQ(keys.seed_for(key), keys.seed_for(kSecretKey)) << key;
-  for (const char* key : {"/registry/pods/secrets/a", "/registry/example.com/secrets/shop/a",
+  for (const char* key : {"/registry/pods/secrets/a", "/registry/example.com/widgets/shop/a",
                           "/tenant/pods/shop/secrets", "/service/db/leader", "secrets", ""})
     EXPECT_EQ(keys.seed_for(key), SeedId()) << key;
 
