@@ -9,8 +9,8 @@ import (
 	"keelson/compat/harness"
 )
 
-// TestEncryptionIsEnabledMemberByMember has a member without the flag beside one with it. The former used to take the backups
-// over, and to write Secrets in plaintext after encrypted ones.
+// TestEncryptionIsEnabledMemberByMember has a member without the flag beside one with it. The former used to keep the backups
+// or take them over, and to write Secrets in plaintext.
 func TestEncryptionIsEnabledMemberByMember(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)
@@ -22,8 +22,13 @@ func TestEncryptionIsEnabledMemberByMember(t *testing.T) {
 		member.Flags = append(slices.Clone(member.Flags), "--encryption-config="+config)
 		harness.Must(t, member.Restart())
 	}
+	if writer := awaitWriter(t, members); writer == members[0] {
+		members[0], members[1] = members[1], members[0]
+	}
 	enable(members[0])
-	d.backUp(members[0])
+	harness.Eventually(t, func() error {
+		return harness.Expect(awaitWriter(t, members) == members[0], "a member without keys writes the backups")
+	})
 
 	awaitArchived(t, members[0], put(t, connect(t, members[0]), "/registry/secrets/a/b", canary))
 	expectText(t, d.fail("backup", "now", "--endpoints="+members[1].ClientURL), "would write them in plaintext")

@@ -99,6 +99,10 @@ constexpr Case kWatchingCases[] = {
     {"successor of the writer",
      {succeeded_writer_as_leader, writer_is_known_peer, well_placed, has_reason_to_write},
      kTakeOver},
+    // The writer has been left out when encryption was enabled, and archives Secrets in plaintext.
+    {"writer without keys",
+     {only_self_encrypts, writer_is_known_peer, has_reason_to_write},
+     kTakeOver},
     // The head has stood still, and all members before this one have had their time (B5).
     {"writer silent", {takeover_delay_over, has_reason_to_write}, kTakeOver},
     // That writer may be the original of which this store is a copy (B2).

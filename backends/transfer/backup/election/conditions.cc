@@ -268,6 +268,10 @@ bool writer_is_known_peer(const Situation& now) {
   return now.seen.of_peer && now.tip().confirmed;
 }
 
+bool only_self_encrypts(const Situation& now) {
+  return now.seen.encrypts && !now.tip().head.encrypted;
+}
+
 bool writer_active(const Situation& now) {
   if (now.following().writer != Following::Writer::kRunning) return false;
   if (now.following().missed > 0) return false;

@@ -73,6 +73,7 @@ bool never_advanced(const Situation& now);    // it has had no heartbeat since i
 bool vacant(const Situation& now);  // its writer has released it, or was gone at the join
 bool writer_omits_changes(const Situation& now);  // several heartbeats in a row have lacked them
 bool writer_is_known_peer(const Situation& now);  // and the timeline is confirmed
+bool only_self_encrypts(const Situation& now);
 // The head has moved within the last interval, and its last heartbeat lacked nothing.
 bool writer_active(const Situation& now);
 // Every other member that is able to write the timeline has had time to take it over.

@@ -66,6 +66,7 @@ struct Observation {
   base::MonotonicTime now;
   MemberId self, leader;  // no leader on the SQL backends
   std::vector<model::Member> members;
+  bool encrypts = false;               // this member would write encrypted backups
   std::optional<SearchResult> search;  // if one was due
   Position position;                   // taken after everything was read from the destination
 

@@ -28,7 +28,8 @@
 //   B3  Members that start timelines together use only one of them, so a restore need not ask
 //       which is meant. Only the newest claim becomes a timeline, and only if a search after the
 //       claim found none. A takeover follows a search that found nothing newer.
-//   B4  A working writer is replaced only by its successor as leader, or on request.
+//   B4  A working writer is replaced only by its successor as leader, on request, or if it writes
+//       plaintext beside a member that encrypts.
 //   B5  Once faults end, there is one writer, and it archives every change. Two at once do no harm.
 //   B6  No member extends a timeline that is dated more than kMaxClockSkew after its clock.
 //   B7  A member that stops cleanly leaves no change unarchived, unless a running peer has it.

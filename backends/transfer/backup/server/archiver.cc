@@ -142,6 +142,7 @@ absl::Status Archiver::observe(Observation& seen) {
   seen.self = context_.cluster.local_id();
   if (context_.options.has_leader) seen.leader = context_.store.status().leader;
   seen.members = context_.cluster.members();
+  seen.encrypts = context_.key_manager.keys()->encrypts();
   seen.went_back = buffer_.take_went_back();  // the waits may have lasted through a failover
   return absl::OkStatus();
 }

@@ -97,6 +97,17 @@ TEST_F(Election, AWriterMayMissOneInterval) {
   EXPECT_EQ(after(0), Action::kAdvance);
 }
 
+TEST_F(Election, AMemberThatEncryptsReplacesOnlyAWriterThatDoesNot) {
+  seen_.encrypts = head_.encrypted = true;
+  follow_member_2();
+  head_.encrypted = false;
+  seen_.of_peer = false;
+  EXPECT_EQ(after(1), Action::kWait);
+  seen_.of_peer = true;
+  EXPECT_EQ(after(1), Action::kObserve);
+  EXPECT_EQ(after(0), Action::kAdvance);
+}
+
 TEST_F(Election, AnOutageOfTheDestinationDoesNotCountAgainstTheWriter) {
   follow_member_2();
   election_.on_failure();
