@@ -65,8 +65,8 @@ func TestCommandsTakeCredentialsAsEtcdctlDoes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			from, endpoint := "--from=etcd:"+server.ClientURL, "--endpoint="+server.ClientURL
 			programs := []*exec.Cmd{
-				command(t, "migrate", from, "--to=snapshot:"+filepath.Join(t.TempDir(), "copy")),
-				command(t, "encryption", "inspect", from),
+				command(t, "migrate", from, "--to=snapshot:"+filepath.Join(t.TempDir(), "copy"), "--encryption-config="+config),
+				command(t, "encryption", "inspect", from, "--keys="+config),
 				command(t, "encryption", "status", endpoint),
 			}
 			if test.stdin == "" { // etcdctl's prompt runs stty

@@ -137,7 +137,7 @@ func TestUsersSurviveSnapshotsInBothDirections(t *testing.T) {
 		harness.Execute(t, harness.MustValue(harness.Tool("etcdctl"))(t), "--endpoints="+from.ClientURL, "--dial-timeout=1m", asRoot, "snapshot", "save", file)
 		from.Kill()
 		if to.SQL() {
-			return migrateTo(t, "snapshot:"+file, to, "authentication stays enabled")
+			return migrateTo(t, "snapshot:"+file, to, "authentication stays enabled", "--bump-revision=0")
 		}
 		server := harness.PrepareForTest(t, harness.Options{Kind: to})
 		harness.Execute(t, harness.MustValue(harness.Tool("etcdutl"))(t), "snapshot", "restore", file, "--data-dir="+server.DataDir,

@@ -23,7 +23,7 @@ func restoreWithEtcdutl(t *testing.T, snapshot, dataDir string) {
 }
 
 func restoreWithMigrate(t *testing.T, snapshot, dataDir string) {
-	expectEqual(t, "exit code", keelson(t, "migrate", "--from=snapshot:"+snapshot, "--to=native:"+dataDir).code, 0)
+	expectEqual(t, "exit code", keelson(t, "migrate", "--from=snapshot:"+snapshot, "--to=native:"+dataDir, "--bump-revision=0").code, 0)
 }
 
 func countKey(t *testing.T, server *harness.Server, key string) int64 {
@@ -91,7 +91,7 @@ func TestSQLBackendReportsARestoredDirectory(t *testing.T) {
 	url := "--backend-url=sqlite://" + filepath.Join(t.TempDir(), "elsewhere.sqlite")
 	server := harness.PrepareForTest(t, harness.Options{Kind: harness.SQLite, Flags: []string{url}})
 	restoreWithEtcdutl(t, savedStore(t), server.DataDir)
-	harness.Must(t, server.Start())
+	harness.StartAccepted(t, server, "has a native store")
 	doctor(t, endpoint(server)).expect("configuration", "warning", "Ignoring the native store")
 }
 
