@@ -47,6 +47,8 @@ struct SqlOptions {
   // Called by start() before anything is created or changed. An error ends the start. Empty: any
   // store is served, and a missing one is created.
   std::function<absl::Status(const FoundStore&)> admit;
+  // Called on any thread. While it is false, the position file stays as it is. Empty: true.
+  std::function<bool()> may_remember;
   // Reading the log pauses while more bytes than this wait to be applied. 0: never.
   size_t max_unapplied_bytes = 0;
 

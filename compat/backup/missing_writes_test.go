@@ -229,6 +229,47 @@ func TestStoreOlderThanItsBackup(t *testing.T) {
 	}
 }
 
+// TestARefusalOutlastsAnExpiredLease has a refused store change by itself. The next start took it for another, and served it.
+func TestARefusalOutlastsAnExpiredLease(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, client := d.serve(harness.SQLite)
+	lease := harness.MustValue(client.Grant(bounded(t), 2))(t)
+	harness.MustValue(client.Put(bounded(t), "leased", "", clientv3.WithLease(lease.ID)))(t)
+	harness.Must(t, server.Stop())
+	setBack := saveFolder(t, server)
+	harness.Must(t, server.Start())
+	writeLater(t, server)
+	own := d.unbroken().Name
+	server.Kill() // so the next start waits for a sign of the writer, and the lease expires meanwhile
+	putRightOneBack := saveFolder(t, server)
+
+	setBack()
+	d.expectRefusal(server, own)
+	d.expectRefusal(server, own)
+	repair := d.breakDown()
+	d.expectRefusal(server, own)
+	repair()
+	putRightOneBack()
+	harness.Must(t, server.Start())
+}
+
+// TestARefusedStoreIsNotRemembered has a new pod find an empty schema. The right one needs no further step afterwards.
+func TestARefusedStoreIsNotRemembered(t *testing.T) {
+	t.Parallel()
+	d := newDirectory(t)
+	server, _ := d.serve(harness.Postgres)
+	wanted, own := writeLater(t, server), d.unbroken().Name
+	harness.Must(t, server.Stop())
+	database, name := harness.MustValue(harness.SharedDatabase(harness.Postgres))(t), harness.DatabaseOf(server.Database)
+	harness.Must(t, os.RemoveAll(server.DataDir))
+	harness.MustValue(database.Exec(name, "ALTER SCHEMA keelson RENAME TO aside"))(t)
+	d.expectRefusal(server, own)
+	harness.MustValue(database.Exec(name, "DROP SCHEMA keelson CASCADE; ALTER SCHEMA aside RENAME TO keelson"))(t)
+	harness.Must(t, server.Start())
+	expectKeys(t, connect(t, server), wanted)
+}
+
 // TestStoreOlderThanARestore goes back to the store that a restore has replaced, which has another cluster ID.
 func TestStoreOlderThanARestore(t *testing.T) {
 	t.Parallel()

@@ -92,6 +92,44 @@ func TestEveryInstanceMovesToACopy(t *testing.T) {
 	harness.ExpectRefusal(t, first, "the database holds the store")
 }
 
+// That another cluster's store once came from a migration does not make it the successor of this one.
+func TestAnotherClustersCopyIsRefused(t *testing.T) {
+	t.Parallel()
+	s := lived(t, harness.Options{Kind: harness.Postgres})
+	other := newDatabase(t)
+	mustMigrate(t, "native:"+lived(t, harness.Options{Kind: harness.Native}).DataDir, other)
+	lived(t, harness.Options{Kind: harness.Postgres, Database: other})
+	expectTheKey(t, s)
+	s.Database = other
+	harness.ExpectRefusal(t, s, "the database holds the store")
+}
+
+func TestACopyIsOutdatedOnceItsSourceIsServed(t *testing.T) {
+	t.Parallel()
+	for _, kinds := range [][2]harness.Kind{{harness.Native, harness.Postgres}, {harness.MySQL, harness.Postgres}, {harness.Postgres, harness.Native}} {
+		from, to := kinds[0], kinds[1]
+		t.Run(string(from)+" to "+string(to), func(t *testing.T) {
+			t.Parallel()
+			s := lived(t, harness.Options{Kind: from})
+			source, place, database := s.Database, "native:"+s.DataDir, ""
+			if from == harness.Native {
+				source = place
+			}
+			if to == harness.Postgres {
+				database = newDatabase(t)
+				place = database
+			}
+			mustMigrate(t, source, place, "--initial-advertise-peer-urls="+s.PeerURL)
+			expectTheKey(t, s)
+			s.Kind, s.Database = to, database
+			harness.StartAccepted(t, s, "data directory "+s.DataDir)
+			expectKeyCount(t, s, 1)
+			s.Flags = nil
+			expectTheKey(t, s)
+		})
+	}
+}
+
 func TestABackendIsChangedOnlyByAMigration(t *testing.T) {
 	t.Parallel()
 	for _, kind := range harness.SQLBackends {
@@ -133,6 +171,16 @@ func TestKineFlagsShareAWorkingDirectory(t *testing.T) {
 	harness.MustValue(os.Stat(filepath.Join(folder, "default.etcd", "sql_position.json")))(t)
 }
 
+func TestKineFlagsNameAnotherDatabase(t *testing.T) {
+	t.Parallel()
+	s := lived(t, withEndpoint(t, t.TempDir(), newDatabase(t)))
+	right := s.Database
+	s.Database = newDatabase(t)
+	harness.ExpectRefusal(t, s, startsEmpty)
+	s.Database = right
+	expectTheKey(t, s)
+}
+
 func TestKineHasWrittenSinceTheCopy(t *testing.T) {
 	t.Parallel()
 	// Without parameters, kine's file is not in WAL mode, and no lock shows that kine runs.
@@ -144,16 +192,20 @@ func TestKineHasWrittenSinceTheCopy(t *testing.T) {
 			harness.Must(t, newLoader(1).loadAsAPIServer(kine, 20))
 			expectFailure(t, "kine-"+url, "snapshot:"+filepath.Join(t.TempDir(), "copy"), "stop kine")
 			harness.Must(t, kine.Stop())
-			const schema = "--backend-schema=store" // one named after kine's role would hide its table from kine
-			mustMigrate(t, "kine-"+url, url, schema)
-			s := harness.Start(t, harness.Options{Kind: kind, Database: url, Flags: []string{"--backend-url=" + url, schema}})
+			var schema []string
+			if kind == harness.Postgres { // one named after kine's role would hide its table from kine
+				schema = []string{"--backend-schema=store"}
+			}
+			mustMigrate(t, "kine-"+url, url, schema...)
+			flags := append(schema, "--backend-url="+url)
+			s := harness.Start(t, harness.Options{Kind: kind, Database: url, Flags: flags})
 			harness.Must(t, s.Stop())
 
 			harness.Must(t, kine.Start())
 			harness.Must(t, newLoader(2).loadAsAPIServer(kine, 20))
 			harness.Must(t, kine.Stop())
 			harness.StartAccepted(t, s, "kine has written to its table")
-			s.Flags = s.Flags[:2]
+			s.Flags = flags
 			harness.Must(t, s.Restart())
 		})
 	}

@@ -94,6 +94,7 @@ LogPtr make_sql(const Startup& startup, const Runtime& runtime, crypt::KeyManage
   log_options.data_dir = startup.data_dir();
   log_options.backend = startup.backend().name;
   log_options.admit = startup.admit_database;
+  log_options.may_remember = startup.may_remember_database;
   // What the log holds cannot be followed any further, and nothing may be acknowledged any more.
   log_options.fatal = [](const std::string&) { _exit(1); };
   // Checkpoints of SQLite hold up its one writer, so they are small.

@@ -337,6 +337,7 @@ absl::Status run_store(Startup& startup, const Runtime& runtime, const Lifecycle
   StartCheck check(startup, runtime);
   KEELSON_RETURN_IF_ERROR(check.check_directory());
   startup.admit_database = std::bind_front(&StartCheck::check_database, &check);
+  startup.may_remember_database = std::bind_front(&StartCheck::may_remember_database, &check);
   cluster::Options member = cluster_options(startup);
   member.encrypts = [&key_manager] { return key_manager.keys()->encrypts(); };
   auth::Authenticator authenticator(auth_options(startup.flags()), runtime);

@@ -8,6 +8,7 @@
 #include "api/base/status.h"
 #include "api/base/waiter.h"
 #include "backends/native/startup/seed.h"
+#include "backends/transfer/migrate/bump.h"
 
 namespace keelson::main {
 
@@ -17,6 +18,11 @@ StoreFound native_store_found(const Startup& startup) {
   if (startup.restored) return StoreFound::kUnserved;
   if (startup.initialized) return StoreFound::kUsed;
   return startup.joins ? StoreFound::kCluster : StoreFound::kNothing;
+}
+
+StoreFound sql_store_found(const sql::FoundStore& found) {
+  if (found.cluster == ClusterId()) return StoreFound::kNothing;
+  return found.unserved ? StoreFound::kUnserved : StoreFound::kUsed;
 }
 
 }  // namespace
@@ -36,20 +42,30 @@ bool StartCheck::owns_directory() const {
   return !started_as_kine || startup_.flags().is_set("data-dir") || holds_sqlite_file;
 }
 
-bool StartCheck::has_native_writes() const {
-  return owns_directory() &&
-         native::may_have_writes(runtime_.files, startup_.native_database(), startup_.wal_dir());
+// Servers that share a directory differ in their addresses.
+sql::SavedPosition StartCheck::read_own_position() const {
+  // The log reports a file that cannot be read.
+  const sql::SavedPosition saved =
+      sql::read_position(runtime_.files, facts_.data_dir).value_or(sql::SavedPosition());
+  const bool is_own = owns_directory() || saved.client_urls == startup_.client_urls();
+  return is_own ? saved : sql::SavedPosition();
+}
+
+void StartCheck::look_at_native_store() {
+  if (!owns_directory()) return;
+  const std::string database = startup_.native_database(), wal_dir = startup_.wal_dir();
+  facts_.native_log = native::read_log_end(runtime_.files, database, wal_dir);
+  if (facts_.found == StoreFound::kNothing)
+    facts_.has_native_writes = native::may_have_writes(runtime_.files, database, wal_dir);
 }
 
 absl::Status StartCheck::check_directory() {
   if (!startup_.backend().durable) return absl::OkStatus();
   base::FileSystem& files = runtime_.files;
-  if (owns_directory()) {
-    // The log reports a file that cannot be read.
-    facts_.served_last = sql::read_position(files, facts_.data_dir).value_or(sql::SavedPosition());
-    facts_.has_sqlite_file = startup_.config.sql.url != startup_.default_sqlite_file() &&
-                             files.exists(startup_.default_sqlite_file());
-  }
+  facts_.served_last = read_own_position();
+  facts_.has_sqlite_file = owns_directory() &&
+                           startup_.config.sql.url != startup_.default_sqlite_file() &&
+                           files.exists(startup_.default_sqlite_file());
   if (startup_.backend().sql) {
     // To open an SQLite file creates it.
     const bool lacks_file =
@@ -65,13 +81,13 @@ absl::Status StartCheck::check_directory() {
 
 absl::Status StartCheck::check_database(const sql::FoundStore& found) {
   facts_.database = found;
-  if (found.cluster == ClusterId()) {
-    facts_.found = StoreFound::kNothing;
-    facts_.has_native_writes = has_native_writes();
-  } else {
-    facts_.found = found.unserved ? StoreFound::kUnserved : StoreFound::kUsed;
-  }
-  return judge();
+  facts_.found = sql_store_found(found);
+  const bool is_remembered =
+      facts_.found != StoreFound::kNothing && found.cluster == facts_.served_last.memory.cluster;
+  if (!is_remembered) look_at_native_store();
+  KEELSON_RETURN_IF_ERROR(judge());
+  may_remember_database_ = is_remembered || facts_.given_up.has_value();
+  return absl::OkStatus();
 }
 
 absl::Status StartCheck::check_backups(Backups& backups, model::Store& store) {
@@ -89,18 +105,18 @@ absl::Status StartCheck::check_backups(Backups& backups, model::Store& store) {
     return true;
   });
   KEELSON_RETURN_IF_ERROR(judge());
-  if (!accepted_) return absl::OkStatus();
+  may_remember_database_ = true;
+  if (!facts_.given_up) return absl::OkStatus();
   backups.set_chosen_by_operator();
   return startup_.backend().sql ? bump_revision(store) : absl::OkStatus();
 }
 
 absl::Status StartCheck::judge() {
-  if (accepted_) return absl::OkStatus();
   const std::optional<StartRefusal> refusal = judge_start(facts_);
   if (!refusal) return absl::OkStatus();
   if (refusal->code != startup_.flags().text("accept-store"))
     return absl::FailedPreconditionError(refusal->message);
-  accepted_ = true;
+  facts_.given_up = refusal->gives_up;
   KEELSON_LOG(runtime_.logger, kWarn, "starting because of --accept-store; you can now remove it",
               {"case", refusal->case_name});
   return absl::OkStatus();
@@ -109,9 +125,9 @@ absl::Status StartCheck::judge() {
 // Clients may know revisions of the store that was given up.
 absl::Status StartCheck::bump_revision(model::Store& store) const {
   const Revision archived = facts_.behind_backup ? facts_.behind_backup->revision : 0;
-  const Revision known = std::max(archived, facts_.served_last.bumped);
-  const int64_t amount =
-      sql::kDefaultBump + std::max<Revision>(known - store.published_revision(), 0);
+  const Revision current = store.published_revision();
+  const Revision known = std::max({current, archived, facts_.served_last.bumped});
+  const int64_t amount = known - current + migrate::bump_for_restore(known, runtime_.clock.wall());
   model::Command command;
   command.body = model::RevisionBumpRequest{amount};
   const std::optional<model::Reply> reply = base::Waiter().get<model::Reply>(

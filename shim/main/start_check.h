@@ -2,6 +2,8 @@
 // more. The errors are FailedPrecondition, and worded for the operator.
 #pragma once
 
+#include <atomic>
+
 #include "absl/status/status.h"
 #include "api/model/store.h"
 #include "shim/main/backups.h"
@@ -20,20 +22,24 @@ class StartCheck {
   absl::Status check_directory();
   // As sql::SqlOptions::admit.
   absl::Status check_database(const sql::FoundStore& found);
+  // As sql::SqlOptions::may_remember, so for any thread. A store that is refused after it was
+  // opened must not take the place of the remembered one.
+  bool may_remember_database() const { return may_remember_database_; }
   // Once the store has recovered, and before it serves. If the operator has accepted an SQL store,
   // its revision is bumped here.
   absl::Status check_backups(Backups& backups, model::Store& store);
 
  private:
   bool owns_directory() const;
-  bool has_native_writes() const;
+  sql::SavedPosition read_own_position() const;
+  void look_at_native_store();
   absl::Status judge();
   absl::Status bump_revision(model::Store& store) const;
 
   const Startup& startup_;
   const Runtime& runtime_;
   StartFacts facts_;
-  bool accepted_ = false;  // --accept-store has overruled a refusal, and with it all later ones
+  std::atomic<bool> may_remember_database_ = false;
 };
 
 }  // namespace keelson::main

@@ -1,11 +1,14 @@
 #include "shim/main/start_rule.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "api/base/bytes.h"
 #include "api/base/case_table.h"
 #include "api/base/digest.h"
+#include "backends/transfer/backup/format/layout.h"
 
 namespace keelson::main {
 
@@ -33,15 +36,31 @@ bool remembers_sql_store(const StartFacts& facts) {
   return facts.served_last.memory.cluster != ClusterId();
 }
 
-// A copy that is newer than the remembered store has replaced it, and another instance was the
-// first to serve it.
-bool is_foreign(const StartFacts& facts) {
-  const sql::Memory& remembered = facts.served_last.memory;
-  const bool is_newer_copy = facts.database.copied_at > remembered.takeover.time;
-  return facts.database.cluster != remembered.cluster && !is_newer_copy;
+bool found_store(const StartFacts& facts) {
+  return found_used_store(facts) || facts.found == StoreFound::kUnserved;
 }
 
-// A native start removes the position file. Releases that left it behind did not name the backend.
+// A copy has replaced the remembered store, and another instance was the first to serve it, if it
+// was made from that store, or after this instance had left it.
+bool is_foreign(const StartFacts& facts) {
+  const sql::Memory& remembered = facts.served_last.memory;
+  const sql::FoundStore& found = facts.database;
+  const int64_t served_until = std::max(facts.served_last.saved_at, remembered.takeover.time);
+  const bool replaces_it =
+      found.copied_from.cluster == remembered.cluster || found.copied_at > served_until;
+  return found.cluster != remembered.cluster && !replaces_it;
+}
+
+bool source_has_gone_on(const StartFacts& facts) {
+  const sql::SavedPosition& saved = facts.served_last;
+  const backends::LogEnd sql_log{saved.memory.cluster, MemberId(),
+                                 Index(saved.position.next_index - 1)};
+  const backends::LogEnd& at_copy = facts.database.copied_from;
+  return sql_log.is_beyond(at_copy) || facts.native_log.is_beyond(at_copy);
+}
+
+// A native start removes the position file, and so does a command that makes a native store.
+// Releases that left it behind did not name the backend.
 bool served_sql_since(const StartFacts& facts) {
   return !facts.served_last.backend.empty();
 }
@@ -78,13 +97,29 @@ bool backup_has_later_writes(const StartFacts& facts) {
   return facts.behind_backup.has_value();
 }
 
+bool was_accepted(const StartFacts& facts) {
+  return facts.given_up.has_value();
+}
+
+ClusterId cluster_of_backup(const StartFacts& facts) {
+  return backup::cluster_of_timeline(facts.behind_backup->timeline).value_or(ClusterId());
+}
+
+bool backup_is_of_a_kept_store(const StartFacts& facts) {
+  return facts.given_up != cluster_of_backup(facts);
+}
+
 // Outcomes.
 
 struct Objection {
   std::string evidence_and_remedy;
   const char* if_accepted;  // completes "To ..., add --accept-store"
   std::string accident;     // tells it from the next one
+  ClusterId gives_up;
 };
+
+using Outcome = Objection (*)(const StartFacts&);
+constexpr Outcome kServe = nullptr;
 
 std::string remembered_id(const StartFacts& facts) {
   return base::hex_id(facts.served_last.memory.cluster.value());
@@ -92,7 +127,9 @@ std::string remembered_id(const StartFacts& facts) {
 
 // One code gives up the remembered store, for the instance that replaces it and for all others.
 Objection objection_to_leaving(const StartFacts& facts, std::string text, const char* if_accepted) {
-  return {std::move(text), if_accepted, remembered_id(facts)};
+  if (remembers_sql_store(facts))
+    return {std::move(text), if_accepted, remembered_id(facts), facts.served_last.memory.cluster};
+  return {text, if_accepted, text, facts.native_log.cluster};
 }
 
 Objection objection_to_creating(const StartFacts& facts, const std::string& evidence_and_remedy) {
@@ -190,7 +227,19 @@ Objection outdated_copy_of_kine(const StartFacts& facts) {
                        found.kine_id_at_copy, " to ", found.kine_id_now,
                        ": stop kine, and run `keelson migrate` again into another schema or file"),
           "serve the store without those writes",
-          absl::StrCat(found.cluster.value(), " ", found.kine_id_at_copy)};
+          absl::StrCat(found.cluster.value(), " ", found.kine_id_at_copy), ClusterId()};
+}
+
+Objection outdated_copy(const StartFacts& facts) {
+  const sql::FoundStore& found = facts.database;
+  return {absl::StrCat("this store is a copy of the store ",
+                       base::hex_id(found.copied_from.cluster.value()), ", which data directory ",
+                       facts.data_dir,
+                       " has served since the copy was made: go back to that store, or run "
+                       "`keelson migrate` again into another schema or file"),
+          "serve the copy without the later writes",
+          absl::StrCat(found.cluster.value(), " ", found.copied_from.last.value()),
+          found.copied_from.cluster};
 }
 
 Objection behind_backup(const StartFacts& facts) {
@@ -202,10 +251,19 @@ Objection behind_backup(const StartFacts& facts) {
                        ". Check that the data's volume is mounted, or run `",
                        missing.restore_command, "` and start the server on the result"),
           "serve the store without those writes",
-          absl::StrCat(missing.timeline, " ", missing.revision)};
+          absl::StrCat(missing.timeline, " ", missing.revision), cluster_of_backup(facts)};
 }
 
-constexpr base::Case<StartFacts, Objection (*)(const StartFacts&)> kStartRule[] = {
+constexpr base::Case<StartFacts, Outcome> kStartRule[] = {
+    // The operator has overruled a refusal of this start.
+
+    // That was not about the store which has these writes.
+    {"accepted, but behind a backup",
+     {was_accepted, backup_has_later_writes, backup_is_of_a_kept_store},
+     behind_backup},
+    // All other evidence is of the same accident.
+    {"accepted", {was_accepted}, kServe},
+
     // An empty store is about to be created. The rows with the best advice come first.
 
     // kine and libpq read some URLs differently.
@@ -226,10 +284,10 @@ constexpr base::Case<StartFacts, Objection (*)(const StartFacts&)> kStartRule[] 
     {"copy in another file", {copy_in_other_file}, unserved_file},
     // The URL names another cluster's database, or the one from before a restore.
     {"another store", {on_sql, found_used_store, remembers_sql_store, is_foreign}, other_store},
-    // A migration has left its source behind, and the settings for the copy are missing.
-    {"source of a migration",
-     {on_native, found_used_store, served_sql_since},
-     superseded_native_store},
+    // The settings for the copy of a migration are missing, or its source was started again.
+    {"SQL store served since", {on_native, found_store, served_sql_since}, superseded_native_store},
+    // The source was started again after the migration.
+    {"source has gone on", {source_has_gone_on}, outdated_copy},
     // kine was started again after the migration.
     {"kine has written", {kine_has_written}, outdated_copy_of_kine},
     // The disk was set back or is missing.
@@ -240,12 +298,12 @@ constexpr base::Case<StartFacts, Objection (*)(const StartFacts&)> kStartRule[] 
 
 std::optional<StartRefusal> judge_start(const StartFacts& facts) {
   const auto* row = base::find_case(kStartRule, facts);
-  if (row == nullptr) return std::nullopt;
+  if (row == nullptr || row->outcome == kServe) return std::nullopt;
   const Objection objection = row->outcome(facts);
   std::string code = absl::StrFormat("%08x", base::crc32c(0, objection.accident));
   std::string message = absl::StrCat(objection.evidence_and_remedy, ". To ", objection.if_accepted,
                                      ", add --accept-store=", code);
-  return StartRefusal{row->name, std::move(message), std::move(code)};
+  return StartRefusal{row->name, std::move(message), std::move(code), objection.gives_up};
 }
 
 }  // namespace keelson::main

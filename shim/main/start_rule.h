@@ -11,6 +11,7 @@
 #include "api/base/backend.h"
 #include "api/base/ids.h"
 #include "api/model/backup.h"
+#include "backends/contract/log_end.h"
 #include "backends/sql/choice/position_file.h"
 #include "backends/sql/tables/found_store.h"
 #include "backends/transfer/migrate/locate.h"
@@ -38,18 +39,23 @@ struct StartFacts {
   sql::SavedPosition served_last = {};  // its position file; the cluster ID is zero without one
   bool has_native_writes = false;       // known only if an SQL store would be created
   bool has_sqlite_file = false;         // the default one
+  backends::LogEnd native_log = {};     // known only beside an SQL store that is new to it
 
   migrate::StoresElsewhere elsewhere = {};
   sql::FoundStore database = {};
   std::optional<model::MissingWrites> behind_backup = {};
+
+  // StartRefusal::gives_up, once the operator has overruled a refusal of this start.
+  std::optional<ClusterId> given_up = {};
 };
 
 struct StartRefusal {
   std::string_view case_name;
   std::string message;  // the evidence, the remedy, and the flag with `code`
-  // The value of --accept-store that overrules it. It is the same for all members and instances,
-  // and another for the next accident, so a flag that stays in a unit does no harm.
+  // The value of --accept-store that overrules it: a checksum of the evidence. So a flag that stays
+  // in a unit accepts no other accident.
   std::string code;
+  ClusterId gives_up;  // the store whose writes the operator does without; zero if it is not known
 };
 
 // Nothing if the facts allow the start.

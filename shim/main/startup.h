@@ -50,8 +50,9 @@ struct Startup {
   std::vector<diagnostics::Finding> findings;  // about the configuration, for the doctor
   std::string encryption_warning;              // for `keelson encryption status`
 
-  // For sql::SqlOptions::admit.
+  // For sql::SqlOptions.
   std::function<absl::Status(const sql::FoundStore&)> admit_database;
+  std::function<bool()> may_remember_database;
 
   const config::Values& flags() const { return config.values; }
   base::BackendTraits backend() const { return base::traits(config.backend); }

@@ -222,7 +222,8 @@ REQUIRED = [
                       "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase|MySQLPasswordIsNotSentInPlaintext|"
                       "MySQLOnAnotherHostNeedsTLS"),
     _share("migrate", 45, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory|AMissingStoreIsRefused|"
-                          "ABackendIsChangedOnlyByAMigration|ASourceInUseIsRefused|ARestoredSnapshotIsBumped", ETCD_CLI),
+                          "ABackendIsChangedOnlyByAMigration|ASourceInUseIsRefused|ARestoredSnapshotIsBumped|"
+                          "ACopyIsOutdatedOnceItsSourceIsServed", ETCD_CLI),
     _share("access", 25, "PermissionMatrix|MatrixIsComplete|TokenWorksOnEveryMember|Restart", ("etcd", "etcdctl")),
     replace(BY_NAME["soak"], share="one round", seconds=110,
             selections=(Selection("soak", "-duration=90s -seed-from-commit"),)),

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "backends/contract/formats/backup_state_file.h"
 #include "backends/native/startup/marks.h"
 #include "backends/native/startup/unfinished.h"
 #include "raft/wal/segment.h"
@@ -190,7 +191,8 @@ void Directory::warn_about_unknown_files() const {
        [](std::string_view name) {
          return name == "wal" || name == "snap" || name == "wal.tmp" || name == "seeds.json" ||
                 name == "peers" || name == "peers.tmp" || name == kRestoreMark ||
-                name == kForceMark;
+                name == kForceMark || name == kDiffersMark ||
+                name.starts_with(backends::kBackupStateFile);
        }},
       {"ignored file in WAL directory", log_,
        [](std::string_view name) {

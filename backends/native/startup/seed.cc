@@ -84,4 +84,16 @@ bool may_have_writes(base::FileSystem& files, const std::string& database,
   return !wal::recover(files, wal_dir, Index(), log).ok() || log.last > (*rows)->index();
 }
 
+backends::LogEnd read_log_end(base::FileSystem& files, const std::string& database,
+                              const std::string& wal_dir) {
+  absl::StatusOr<std::unique_ptr<base::File>> file = files.open(database, base::OpenMode::kRead, 0);
+  if (!file.ok()) return {};
+  const auto rows = CheckpointFile::open(*std::move(file));
+  wal::Recovered log;
+  if (!rows.ok() || !wal::recover(files, wal_dir, (*rows)->index(), log).ok()) return {};
+  Metadata metadata;
+  if (!decode(log.metadata, metadata)) return {};
+  return {metadata.cluster, metadata.member, log.last};
+}
+
 }  // namespace keelson::native

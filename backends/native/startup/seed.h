@@ -10,6 +10,7 @@
 #include "api/base/digest.h"
 #include "api/base/file.h"
 #include "api/base/random.h"
+#include "backends/contract/log_end.h"
 #include "backends/native/startup/bootstrap.h"
 
 namespace keelson::native {
@@ -54,5 +55,9 @@ bool is_unserved_seed(base::FileSystem& files, const std::string& database,
 // Changes nothing.
 bool may_have_writes(base::FileSystem& files, const std::string& database,
                      const std::string& wal_dir);
+
+// Empty if there is no member, or it cannot be read. Changes nothing.
+backends::LogEnd read_log_end(base::FileSystem& files, const std::string& database,
+                              const std::string& wal_dir);
 
 }  // namespace keelson::native

@@ -18,7 +18,9 @@ std::string encode_position(const SavedPosition& saved) {
                                {"next_index", saved.position.next_index},
                                {"hash", base::hex_bytes(saved.position.hash)},
                                {"bumped", saved.bumped},
-                               {"backend", saved.backend}};
+                               {"backend", saved.backend},
+                               {"client_urls", saved.client_urls},
+                               {"saved_at", saved.saved_at}};
   return json.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
@@ -38,6 +40,8 @@ absl::StatusOr<SavedPosition> decode_position(std::string_view text) {
     json.at("hash").get_to(hash);
     json.at("bumped").get_to(saved.bumped);
     saved.backend = json.value("backend", "");
+    saved.client_urls = json.value("client_urls", std::vector<std::string>());
+    saved.saved_at = json.value("saved_at", int64_t{0});
   } catch (const nlohmann::json::exception&) {
     return malformed;
   }

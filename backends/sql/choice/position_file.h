@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "api/base/file.h"
@@ -18,8 +19,11 @@ inline constexpr std::string_view kPositionFile = "sql_position.json";  // in th
 struct SavedPosition {
   Memory memory;
   Position position;
-  int64_t bumped = 0;        // ServerRecord::bumped, as of `position`
-  std::string backend = "";  // SqlOptions::backend; "" if a release before 0.7.0 wrote the file
+  int64_t bumped = 0;  // ServerRecord::bumped, as of `position`
+  // Empty or 0 if a release before 0.7.0 wrote the file.
+  std::string backend = "";                   // SqlOptions::backend
+  std::vector<std::string> client_urls = {};  // likewise
+  int64_t saved_at = 0;                       // in milliseconds on the instance's clock
 };
 
 std::string encode_position(const SavedPosition& saved);

@@ -39,16 +39,20 @@ void PositionSaver::stop() {
 }
 
 void PositionSaver::save() {
+  if (env_.options.may_remember && !env_.options.may_remember()) return;
   std::optional<SavedPosition> position = progress_.position_to_save();
   if (!position) return;
   position->backend = env_.options.backend;
-  std::string text = encode_position(*position);
-  if (text == saved_) return;
+  position->client_urls = env_.options.client_urls;
+  std::string undated = encode_position(*position);
+  if (undated == saved_) return;
+  position->saved_at = env_.clock.wall().since_epoch / std::chrono::milliseconds(1);
+  const std::string text = encode_position(*position);
   const std::string& folder = env_.options.data_dir;
   absl::Status status =
       env_.files.exists(folder) ? absl::OkStatus() : base::make_folders(env_.files, folder);
   if (status.ok()) status = base::replace_file(env_.files, path_, 0600, text);
-  if (status.ok()) saved_ = std::move(text);
+  if (status.ok()) saved_ = std::move(undated);
   if (std::exchange(failing_, !status.ok()) || status.ok()) return;
   KEELSON_LOG(env_.logger, kWarn,
               "cannot write the position file; a restored or stale database may go unnoticed after "

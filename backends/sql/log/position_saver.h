@@ -31,7 +31,7 @@ class PositionSaver {
   const Environment& env_;
   const Progress& progress_;
   const std::string path_;
-  std::string saved_;  // what this process last wrote
+  std::string saved_;  // what this process last wrote, without the time
   bool failing_ = false;
   base::Waiter waiter_;
   std::unique_ptr<base::Thread> thread_;

@@ -20,10 +20,14 @@ constexpr std::string_view kCopyBucket = "server", kCopyKey = "copy";
 
 struct CopyRecord {
   int64_t copied_at = 0;
+  uint64_t source_cluster = 0;
+  uint64_t source_member = 0;
+  uint64_t source_index = 0;
   std::string kine_table;  // as Session::readable_tables() names it; "": none
   int64_t kine_id = 0;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CopyRecord, copied_at, kine_table, kine_id)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(CopyRecord, copied_at, source_cluster,
+                                                source_member, source_index, kine_table, kine_id)
 
 absl::StatusOr<CopyRecord> read_copy_record(Session& session) {
   KEELSON_ASSIGN_OR_RETURN(const std::optional<std::string> text,
@@ -71,6 +75,8 @@ absl::StatusOr<FoundStore> find_store(Session& session) {
   found.unserved = is_unserved_copy(session, session.dialect().prefix);
   KEELSON_ASSIGN_OR_RETURN(const CopyRecord copy, read_copy_record(session));
   found.copied_at = copy.copied_at;
+  found.copied_from = {ClusterId(copy.source_cluster), MemberId(copy.source_member),
+                       Index(copy.source_index)};
   if (copy.kine_table.empty()) return found;
   KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> tables, session.readable_tables("kine"));
   if (std::ranges::count(tables, copy.kine_table) == 0) return found;
@@ -91,18 +97,21 @@ bool is_unserved_copy(Session& session, const std::string& prefix) {
   return unserved;
 }
 
-absl::Status record_copy(Session& session, int64_t kine_id) {
+absl::Status record_copy(Session& session, const CopySource& source) {
   KEELSON_CHECK(session.in_transaction(), "the record becomes visible with the store");
   CopyRecord record;
+  record.source_cluster = source.log.cluster.value();
+  record.source_member = source.log.member.value();
+  record.source_index = source.log.last.value();
   KEELSON_ASSIGN_OR_RETURN(record.copied_at, session.query_integer("SELECT {now}"));
-  if (kine_id == 0) return write_copy_record(session, record);
+  if (source.kine_id == 0) return write_copy_record(session, record);
   // A table that ends elsewhere is not the source, but that of another cluster.
   KEELSON_ASSIGN_OR_RETURN(const std::vector<std::string> tables, session.readable_tables("kine"));
   for (const std::string& table : tables) {
     KEELSON_ASSIGN_OR_RETURN(const int64_t last_id, last_kine_id(session, table));
-    if (last_id != kine_id) continue;
+    if (last_id != source.kine_id) continue;
     record.kine_table = table;
-    record.kine_id = kine_id;
+    record.kine_id = last_id;
   }
   return write_copy_record(session, record);
 }
@@ -110,8 +119,10 @@ absl::Status record_copy(Session& session, int64_t kine_id) {
 absl::Status disown_kine_table(Session& session) {
   return session.transaction([&]() -> absl::Status {
     KEELSON_RETURN_IF_ERROR(lock_head(session));
-    KEELSON_ASSIGN_OR_RETURN(const CopyRecord record, read_copy_record(session));
-    return write_copy_record(session, {record.copied_at, "", 0});
+    KEELSON_ASSIGN_OR_RETURN(CopyRecord record, read_copy_record(session));
+    record.kine_table = "";
+    record.kine_id = 0;
+    return write_copy_record(session, record);
   });
 }
 

@@ -8,15 +8,23 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "api/base/ids.h"
+#include "backends/contract/log_end.h"
 #include "backends/sql/driver/session.h"
 
 namespace keelson::sql {
+
+// What a command knows about the store that it copies.
+struct CopySource {
+  backends::LogEnd log = {};  // of a backup, only the cluster is known
+  int64_t kine_id = 0;        // the last ID, if it is the table of a stopped kine; otherwise 0
+};
 
 struct FoundStore {
   ClusterId cluster;      // zero if there is no store
   bool unserved = false;  // a command has made it, and no server has written to it
   // When a command made it, in milliseconds on the database's clock. 0 if a server created it.
   int64_t copied_at = 0;
+  backends::LogEnd copied_from = {};
   bool has_kine_table = false;
   // The last ID in the table of kine that the store was copied from. Both are 0 unless that table
   // is in this database.
@@ -33,9 +41,8 @@ absl::StatusOr<FoundStore> find_store(Session& session);
 // tables. False if they cannot be read.
 bool is_unserved_copy(Session& session, const std::string& prefix);
 
-// `kine_id` is the last ID of the source, if that was the table of a stopped kine, and otherwise 0.
 // REQUIRES: the transaction that fills the tables.
-absl::Status record_copy(Session& session, int64_t kine_id);
+absl::Status record_copy(Session& session, const CopySource& source);
 
 // From now on, kine's table counts as another cluster's. REQUIRES: no open transaction.
 absl::Status disown_kine_table(Session& session);

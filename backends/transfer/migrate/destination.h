@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "backends/contract/checkpoint.h"
 #include "backends/native/startup/seed.h"
+#include "backends/sql/tables/found_store.h"
 #include "backends/transfer/migrate/endpoint.h"
 #include "backends/transfer/migrate/parts.h"
 #include "backends/transfer/migrate/state.h"
@@ -28,8 +29,8 @@ class Destination {
     out = state.fingerprint();
     return absl::OkStatus();
   }
-  // Passes on Source::final_kine_id(), before write().
-  virtual void set_final_kine_id(int64_t /*id*/) {}
+  // Passes on Source::describe(), before write().
+  virtual void set_source(const sql::CopySource& /*source*/) {}
   // What the operator should know of it, "" if nothing.
   virtual std::string note() const { return ""; }
   virtual absl::Status write(const State& state, const ProgressFn& progress) = 0;

@@ -109,7 +109,7 @@ class Migration {
   absl::StatusOr<std::unique_ptr<State>> load() {
     KEELSON_ASSIGN_OR_RETURN(std::unique_ptr<State> out,
                              load_source(options_, parts_, progress_, *source_));
-    destination_->set_final_kine_id(source_->final_kine_id());
+    destination_->set_source(source_->describe());
     source_.reset();
     KEELSON_RETURN_IF_ERROR(carry_auth(*out));
     KEELSON_RETURN_IF_ERROR(choose_keys(*out));

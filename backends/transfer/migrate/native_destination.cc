@@ -79,6 +79,9 @@ class NativeDestination final : public Destination {
     }
     KEELSON_RETURN_IF_ERROR(parts_.files.rename(building_, folder_ + "/member"));
     file_.reset();
+    // So a server that finds one knows that an SQL store has been served since.
+    const std::string position = sql::position_path(folder_);
+    if (parts_.files.exists(position)) KEELSON_RETURN_IF_ERROR(parts_.files.remove(position));
     return parts_.files.sync_dir(folder_);
   }
 

@@ -3,6 +3,7 @@
 
 #include "api/base/status.h"
 #include "backends/native/native_log.h"
+#include "backends/native/startup/seed.h"
 #include "backends/transfer/migrate/source.h"
 
 namespace keelson::migrate {
@@ -57,6 +58,11 @@ class NativeSource final : public Source {
     KEELSON_RETURN_IF_ERROR(log_->read(listener));
     state.encrypt_with(key_manager_.keys());
     return base::with_context(folder_, listener.status());
+  }
+
+  sql::CopySource describe() const override {
+    const std::string wal_dir = wal_dir_.empty() ? folder_ + "/member/wal" : wal_dir_;
+    return {.log = native::read_log_end(parts_.files, folder_ + "/member/snap/db", wal_dir)};
   }
 
  private:

@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "api/model/etcd_channel.h"
+#include "backends/sql/tables/found_store.h"
 #include "backends/storage/crypt/keys/key_manager.h"
 #include "backends/transfer/migrate/endpoint.h"
 #include "backends/transfer/migrate/parts.h"
@@ -25,9 +26,8 @@ class Source {
   // Fills an empty state, and gives it the keys that encrypt the source. REQUIRES: open()
   // succeeded.
   virtual absl::Status load(State& state) = 0;
-  // The last ID of kine's table, if that is the source and no kine may be running; otherwise 0.
-  // REQUIRES: load() succeeded.
-  virtual int64_t final_kine_id() const { return 0; }
+  // For the record of the copy. REQUIRES: load() succeeded.
+  virtual sql::CopySource describe() const { return {}; }
 };
 
 // How a running server is reached: the process knows, this module has no network.

@@ -29,7 +29,7 @@ class SqlDestination final : public Destination {
   bool leaderless() const override { return true; }
 
   absl::Status prepare() override { return claim_.acquire(); }
-  void set_final_kine_id(int64_t id) override { final_kine_id_ = id; }
+  void set_source(const sql::CopySource& source) override { source_ = source; }
 
   absl::Status write(const State& state, const ProgressFn& progress) override {
     const std::unique_ptr<backends::CheckpointSource> rows = state.rows();
@@ -80,7 +80,7 @@ class SqlDestination final : public Destination {
     }
     KEELSON_RETURN_IF_ERROR(move_head(rows, empty.at.seq));
     KEELSON_RETURN_IF_ERROR(chain.end());
-    KEELSON_RETURN_IF_ERROR(sql::record_copy(session, final_kine_id_));
+    KEELSON_RETURN_IF_ERROR(sql::record_copy(session, source_));
     // A server with keys that was stopped before its first entry also leaves a keyring.
     KEELSON_ASSIGN_OR_RETURN(const crypt::Keyring stored, sql::read_keyring(session));
     return sql::set_schema_version(
@@ -126,7 +126,7 @@ class SqlDestination final : public Destination {
   const Parts parts_;
   SqlClaim claim_;
   const SqlPlace& at_ = claim_.place();
-  int64_t final_kine_id_ = 0;
+  sql::CopySource source_;
 };
 
 }  // namespace

@@ -26,6 +26,7 @@ class SqlSource final : public Source {
         key_manager_(encryption, key_manager_deps(parts)) {}
 
   bool leaderless() const override { return true; }
+  sql::CopySource describe() const override { return {.log = end_}; }
 
   absl::Status open() override {
     KEELSON_ASSIGN_OR_RETURN(at_, open_sql(from_, schema_, parts_));
@@ -55,6 +56,9 @@ class SqlSource final : public Source {
     const sql::CheckpointHeader& header = (*rows)->header();
     if (header.applied_index != 0) KEELSON_RETURN_IF_ERROR(with_endpoint(state.install(**rows)));
     KEELSON_RETURN_IF_ERROR(replay(header.at, state));
+    const absl::StatusOr<ClusterId> cluster = sql::read_cluster_id(*at_.session);
+    KEELSON_RETURN_IF_ERROR(with_endpoint(cluster.status()));
+    end_.cluster = *cluster;
     state.encrypt_with(key_manager_.keys());
     at_.session->rollback();
     // A supervisor may have restarted a server in the meantime.
@@ -100,6 +104,7 @@ class SqlSource final : public Source {
         KEELSON_RETURN_IF_ERROR(follow(row, encryption, at, state));
       more = !rows->empty();
     }
+    end_.last = Index(at.next_index - 1);
     return check_head(at);
   }
 
@@ -140,6 +145,7 @@ class SqlSource final : public Source {
   const Parts parts_;
   SqlPlace at_;
   crypt::KeyManager key_manager_;
+  backends::LogEnd end_;
 };
 
 }  // namespace

@@ -25,6 +25,7 @@ struct MaintainedLog {
              .data_dir = "",
              .backend = "",
              .admit = nullptr,
+             .may_remember = nullptr,
              .fatal = {}},
             database,
             5} {

@@ -3,6 +3,8 @@
 
 #include <gmock/gmock.h>
 
+#include "backends/transfer/backup/format/layout.h"
+
 namespace keelson::main {
 namespace {
 
@@ -50,19 +52,53 @@ TEST(StartRule, NoEmptyStoreReplacesAnother) {
 
 TEST(StartRule, ACopyOrAClusterMayReplaceTheRememberedStore) {
   EXPECT_EQ(case_of(after_postgres(Backend::kNative, StoreFound::kCluster)), "serve");
-  EXPECT_EQ(case_of(after_postgres(Backend::kNative, StoreFound::kUnserved)), "serve");
   EXPECT_EQ(case_of(after_postgres(Backend::kMysql, StoreFound::kUnserved, kOther)), "serve");
   StartFacts facts = after_postgres(Backend::kPostgres, StoreFound::kUsed, kOther);
   facts.database.copied_at = kLastTakeover + 1;
   EXPECT_EQ(case_of(facts), "serve");
-  facts.database.copied_at = kLastTakeover - 1;
+  facts.served_last.saved_at = kLastTakeover + 2;
   EXPECT_EQ(case_of(facts), "another store");
+  facts.database.copied_from.cluster = kRemembered;
+  EXPECT_EQ(case_of(facts), "serve");
+}
+
+TEST(StartRule, ACopyIsOutdatedOnceItsSourceHasBeenServed) {
+  StartFacts facts = after_postgres(Backend::kMysql, StoreFound::kUnserved, kOther);
+  facts.served_last.position.next_index = 11;
+  facts.database.copied_from = {kRemembered, MemberId(), Index(10)};
+  EXPECT_EQ(case_of(facts), "serve");
+  facts.served_last.position.next_index = 12;
+  EXPECT_EQ(case_of(facts), "source has gone on");
+  facts.database.copied_from.last = Index();  // a restore goes back on purpose
+  EXPECT_EQ(case_of(facts), "serve");
+
+  // The members that stop later have a few more entries than the one that was copied.
+  facts.database.copied_from = {kRemembered, MemberId(1), Index(10)};
+  facts.native_log = {kRemembered, MemberId(2), Index(12)};
+  EXPECT_EQ(case_of(facts), "serve");
+  facts.native_log.member = MemberId(1);
+  EXPECT_EQ(case_of(facts), "source has gone on");
+
+  EXPECT_EQ(case_of(after_postgres(Backend::kNative, StoreFound::kUnserved)),
+            "SQL store served since");
+}
+
+TEST(StartRule, AnAcceptedStoreGivesUpOnlyTheBackupsOfTheStoreThatItReplaces) {
+  StartFacts facts = after_postgres(Backend::kPostgres, StoreFound::kNothing);
+  facts.given_up = judge_start(facts).value().gives_up;
+  EXPECT_EQ(case_of(facts), "serve");
+  facts.behind_backup.emplace().timeline = backup::timeline_name(absl::UnixEpoch(), kRemembered, 0);
+  EXPECT_EQ(case_of(facts), "serve");
+  facts.behind_backup->timeline = backup::timeline_name(absl::UnixEpoch(), kOther, 0);
+  EXPECT_EQ(case_of(facts), "accepted, but behind a backup");
+  facts.given_up = judge_start(facts).value().gives_up;
+  EXPECT_EQ(case_of(facts), "serve");
 }
 
 // 0.6.0 left the position file beside a native store that it went on to serve.
 TEST(StartRule, APositionFileOfAnEarlierReleaseStopsNoNativeStore) {
   StartFacts facts = after_postgres(Backend::kNative, StoreFound::kUsed);
-  EXPECT_EQ(case_of(facts), "source of a migration");
+  EXPECT_EQ(case_of(facts), "SQL store served since");
   facts.served_last.backend = "";
   EXPECT_EQ(case_of(facts), "serve");
 }
@@ -86,6 +122,12 @@ TEST(StartRule, ACodeAcceptsOneAccident) {
   StartFacts later = first_instance;
   later.served_last.memory.cluster = kOther;
   EXPECT_NE(judge_start(later).value().code, refusal.code);
+
+  StartFacts beside{.backend = Backend::kMysql, .found = StoreFound::kNothing};
+  beside.database.has_kine_table = true;
+  const std::string beside_kine = judge_start(beside).value().code;
+  beside.has_native_writes = true;
+  EXPECT_NE(judge_start(beside).value().code, beside_kine);
 
   StartFacts behind{.found = StoreFound::kUsed, .behind_backup = model::MissingWrites()};
   const std::string code = judge_start(behind).value().code;

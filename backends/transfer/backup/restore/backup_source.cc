@@ -12,6 +12,12 @@
 
 namespace keelson::backup {
 
+sql::CopySource BackupSource::describe() const {
+  sql::CopySource source;
+  source.log.cluster = cluster_of_timeline(report_.timeline).value_or(ClusterId());
+  return source;
+}
+
 absl::Status BackupSource::load(migrate::State& state) {
   absl::Status status = load_point(state);
   report_.expired = is_unreadable(status) && !manifest_path_.empty() &&

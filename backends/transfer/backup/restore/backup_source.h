@@ -46,6 +46,7 @@ class BackupSource final : public migrate::Source {
 
   absl::Status open() override { return absl::OkStatus(); }
   absl::Status load(migrate::State& state) override;
+  sql::CopySource describe() const override;
 
  private:
   using SegmentVisitor = absl::FunctionRef<absl::Status(const SegmentName&, Segment&)>;

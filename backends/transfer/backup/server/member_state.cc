@@ -95,7 +95,16 @@ void MemberState::set_chosen_by_operator() {
 }
 
 std::vector<MissingWrites> MemberState::missing_in(const UnservedStore& store) const {
-  return store == refused_ ? missing_ : std::vector<MissingWrites>();
+  // Only an operator bumps a store that was refused.
+  constexpr Revision kLeastBump = 1'000'000'000;
+  const Revision advance = store.revision - refused_.revision;
+  if (store.cluster != refused_.cluster || advance < 0 || advance >= kLeastBump) return {};
+  std::vector<MissingWrites> missing = missing_;
+  // The right disk is back.
+  std::erase_if(missing, [&](const MissingWrites& each) {
+    return refused_.revision < each.revision && each.revision <= store.revision;
+  });
+  return missing;
 }
 
 void MemberState::set_missing(const UnservedStore& store, std::vector<MissingWrites> missing) {

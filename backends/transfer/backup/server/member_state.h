@@ -16,7 +16,6 @@ namespace keelson::backup {
 struct UnservedStore {
   ClusterId cluster;
   Revision revision = 0;
-  friend bool operator==(const UnservedStore&, const UnservedStore&) = default;
 };
 
 // One thread at a time. The methods block on the local disk. A file that cannot be read or written
@@ -36,8 +35,8 @@ class MemberState {
   bool chosen_by_operator() const { return chosen_by_operator_; }
   void set_chosen_by_operator();
 
-  // What an earlier start found missing in exactly this store. A refusal thus stands when the
-  // server is restarted while the destination is down.
+  // What an earlier start found missing in this store, whose leases may have expired since. A
+  // refusal thus stands when the server is restarted while the destination is down.
   std::vector<MissingWrites> missing_in(const UnservedStore& store) const;
   void set_missing(const UnservedStore& store, std::vector<MissingWrites> missing);
 

@@ -57,7 +57,8 @@ std::optional<StartReview::Survey> StartReview::survey() {
 }
 
 absl::StatusOr<std::vector<MissingWrites>> StartReview::compare(const Survey& survey,
-                                                                const Position& position) {
+                                                                const Position& position,
+                                                                bool was_refused) {
   std::vector<ComparedTimeline> all;
   for (const Surveyed& each : survey) {
     KEELSON_ASSIGN_OR_RETURN(const Coverage coverage,
@@ -68,6 +69,8 @@ absl::StatusOr<std::vector<MissingWrites>> StartReview::compare(const Survey& su
   StoreOrigin origin = context_.options.origin();
   // A member that was restarted while it joined has its data only now.
   origin.empty = origin.empty && context_.store.published_revision() <= 1;
+  // The start that was refused may have made the bump that the store has now.
+  origin.noticed_loss = origin.noticed_loss || was_refused;
   return find_missing_at_start(origin, context_.options.shared, all,
                                wall_time(context_.runtime.clock));
 }
@@ -78,16 +81,21 @@ UnservedStore StartReview::store_state() const {
 
 std::vector<MissingWrites> StartReview::find_missing() {
   if (state_.chosen_by_operator()) return {};
-  std::vector<MissingWrites> missing = state_.missing_in(store_state());
-  if (!missing.empty()) return missing;
+  const std::vector<MissingWrites> earlier = state_.missing_in(store_state());
   const std::optional<Survey> timelines = survey();
-  if (!timelines || timelines->empty()) return {};
+  if (!timelines || timelines->empty()) return earlier;
   // A member that is only behind its leader lacks nothing.
+  std::vector<MissingWrites> missing;
   Position position;
   do {
     position = history_.synchronize();
-    missing = compare(*timelines, position).value_or(std::vector<MissingWrites>());
+    missing = compare(*timelines, position, !earlier.empty()).value_or(earlier);
   } while (!missing.empty() && !position.current && base::Waiter().sleep(kMinSurveyInterval));
+  // A wait that a supervisor has cut short goes on where it was.
+  for (MissingWrites& each : missing) {
+    const auto known = std::ranges::find(earlier, each.timeline, &MissingWrites::timeline);
+    if (known != earlier.end() && known->heartbeats == each.heartbeats) each = *known;
+  }
   state_.set_missing(store_state(), missing);
   return missing;
 }

@@ -22,8 +22,8 @@ class StartReview {
   // All outlive it and those threads.
   StartReview(const Context& context, ChangeBuffer& buffer, StartThread start_thread);
 
-  // The timelines whose last writes the store lacks, as found now or by an earlier start on the
-  // same data. Waits for a leader if the store seems to lack any.
+  // The timelines whose last writes the store lacks, as found now, or else by an earlier start on
+  // the same data. Waits for a leader if the store seems to lack any.
   std::vector<MissingWrites> find_missing();
 
   // Watches those timelines until one has stayed silent, and returns the ones that no other store
@@ -42,8 +42,8 @@ class StartReview {
   static absl::StatusOr<Survey> read_timelines(const Context& context);
   // Nothing if the destination fails or is slow.
   std::optional<Survey> survey();
-  absl::StatusOr<std::vector<MissingWrites>> compare(const Survey& survey,
-                                                     const Position& position);
+  absl::StatusOr<std::vector<MissingWrites>> compare(const Survey& survey, const Position& position,
+                                                     bool was_refused);
   UnservedStore store_state() const;
 
   const Context& context_;

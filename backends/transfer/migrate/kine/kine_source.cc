@@ -21,7 +21,7 @@ class KineSource final : public Source {
   }
 
   absl::Status load(State& state) override { return base::with_context(shown(from_), read(state)); }
-  int64_t final_kine_id() const override { return in_use_ ? 0 : last_id_; }
+  sql::CopySource describe() const override { return {.kine_id = in_use_ ? 0 : last_id_}; }
 
  private:
   absl::Status check_table() {
