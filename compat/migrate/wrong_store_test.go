@@ -120,7 +120,9 @@ func TestACopyIsOutdatedOnceItsSourceIsServed(t *testing.T) {
 				place = database
 			}
 			mustMigrate(t, source, place, "--initial-advertise-peer-urls="+s.PeerURL)
-			expectTheKey(t, s)
+			harness.Must(t, s.Start())
+			harness.MustValue(harness.Connect(t, s).Put(t.Context(), "later", ""))(t)
+			harness.Must(t, s.Stop())
 			s.Kind, s.Database = to, database
 			harness.StartAccepted(t, s, "data directory "+s.DataDir)
 			expectKeyCount(t, s, 1)
