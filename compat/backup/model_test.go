@@ -64,7 +64,7 @@ func TestModel(t *testing.T) {
 	for step := range steps {
 		store := m.stores[m.random.IntN(len(m.stores))]
 		if !store.Running() {
-			harness.Must(t, store.Start())
+			m.start(store)
 		}
 		t.Logf("step %d at %s: %s", step, store.Dir, actions[m.random.IntN(len(actions))](store))
 		if step == steps-1 {
@@ -81,13 +81,40 @@ func (m *model) add(revision int64, history map[int64]map[string]string, prepare
 	options := m.options(harness.Native, fmt.Sprint("--backup-retention-count=", 1+m.random.IntN(3)))
 	options.Env = store.clock.env
 	store.Server = prepare(options)
-	harness.Must(m.t, store.Start())
-	store.client = connect(m.t, store.Server)
+	m.start(store)
 	m.stores = append(m.stores, store)
 	if running := m.running(); len(running) > 3 {
 		running[0].Kill()
 	}
 	return store
+}
+
+var lackedTimeline = regexp.MustCompile(lacksWrites + `: timeline (\S+)`)
+
+// start accepts a store that lacks the writes of a dead clone, which it cannot tell from a later state of itself.
+func (m *model) start(s *modelStore) {
+	if err := s.Start(); err != nil {
+		refusal := s.LogTail(2000)
+		lacked := lackedTimeline.FindStringSubmatch(refusal)
+		if lacked == nil || !slices.ContainsFunc(m.stores, func(other *modelStore) bool { return other != s && other.hasStarted(lacked[1]) }) {
+			m.t.Fatal(err)
+		}
+		flags := s.Flags
+		s.Flags = append(slices.Clone(flags), harness.AcceptFlag(m.t, refusal))
+		harness.Must(m.t, s.Start())
+		s.Flags = flags
+	}
+	if s.client == nil {
+		s.client = connect(m.t, s.Server)
+	}
+	// An SQLite store may have got a bump.
+	state := s.history[s.revision]
+	s.revision = harness.MustValue(s.client.Get(bounded(m.t), "key"))(m.t).Header.Revision
+	s.history[s.revision] = state
+}
+
+func (s *modelStore) hasStarted(timeline string) bool {
+	return strings.Contains(s.Log(), `started a new backup timeline","timeline":"`+timeline)
 }
 
 func (m *model) running() []*modelStore {
@@ -251,9 +278,8 @@ func (m *model) listed() []timeline {
 
 // owner returns the store that started a timeline. No other may write it.
 func (m *model) owner(name string) (owner *modelStore) {
-	started := regexp.MustCompile(`started a new backup timeline","timeline":"` + name)
 	harness.Await(m.t, "the log line of "+name, func() bool {
-		i := slices.IndexFunc(m.stores, func(s *modelStore) bool { return started.MatchString(s.Log()) })
+		i := slices.IndexFunc(m.stores, func(s *modelStore) bool { return s.hasStarted(name) })
 		if i >= 0 {
 			owner = m.stores[i]
 		}
