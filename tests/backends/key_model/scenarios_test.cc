@@ -168,7 +168,7 @@ TEST_F(KeyScenario, WhatAnAbortedDecryptionLeftIsEncryptedAgain) {
 TEST_F(KeyScenario, OnlyIdentityFirstDecrypts) {
   const auto a = start("a");
   for (const std::string& rest : {std::string(), encryption_entry("-", "'*.*'")}) {
-    write_file(store.disk, "/etc/a", encryption_file("a", "secret") + rest);
+    write_file(store.disk, "/etc/a", encryption_file("a", "passwords") + rest);
     ASSERT_TRUE(a->reload());
     ASSERT_TRUE(a->put("secrets"));
     a->reencrypt();
@@ -177,7 +177,7 @@ TEST_F(KeyScenario, OnlyIdentityFirstDecrypts) {
   }
   ASSERT_TRUE(reload(*a, "-a"));
   a->reencrypt();
-  EXPECT_EQ(restore("-"), "") << "the misspelt name holds no data and needs no key";
+  EXPECT_EQ(restore("-"), "") << "the wrong name holds no data and needs no key";
 }
 
 TEST_F(KeyScenario, PlantedPlaintextIsRefusedUnlessIdentityIsListed) {

@@ -326,6 +326,11 @@ class Explorer {
 
   // Whether both instances come to serve, with enough time and no further event.
   bool recovers(World world) {
+    // By guarantee 5, these wait until every server answers or is removed from the URL.
+    const bool all_are_new = std::ranges::none_of(world.instances, &Instance::remembers);
+    const bool all_answer =
+        model_.single_address || std::ranges::all_of(world.servers, &Server::up);
+    if (all_are_new && !all_answer) return true;
     for (int round = 0; round < 3; ++round) {
       for (Instance& each : world.instances) {
         fail(survey(model_, world, each));

@@ -64,6 +64,10 @@ TEST(ChoiceModel, BugsInTheChoiceAreCaught) {
                 for (sql::Observation& each : situation.servers) each.history = sql::History::kSame;
               }),
               HasSubstr("writes are abandoned"));
+  EXPECT_THAT(violation_with([](auto&, auto& situation) {
+                for (sql::Observation& each : situation.servers) each.heartbeat = INT64_MAX;
+              }),
+              HasSubstr("a new instance starts"));
   EXPECT_THAT(violation_with([](auto& memory, auto&) { memory.rivals.clear(); }),
               HasSubstr("a rival is taken over"));
   EXPECT_THAT(violation_with([](auto& memory, auto&) { memory.takeover = {}; }),

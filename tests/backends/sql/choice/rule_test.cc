@@ -169,7 +169,9 @@ TEST_F(Rule, AReadOnlyPrimaryNeedsAnAnswerFromEveryServer) {
     EXPECT_THAT(choose({fenced, down("b")}),
                 HasSubstr("(b is down): make that server available, or remove it from the URL"));
     EXPECT_EQ(choose({fenced, copy("b", Role::kReadOnlyPrimary), empty("c")}), "use a");
-    EXPECT_EQ(choose({named(copy("a")), down("b")}), "use a");
+    if (!starting) {
+      EXPECT_EQ(choose({named(copy("a")), down("b")}), "use a");
+    }
   }
   fenced.server.unknown_sibling = "its name has a silent address";
   EXPECT_THAT(choose({fenced}), HasSubstr("may have taken over (its name has a silent address)"));

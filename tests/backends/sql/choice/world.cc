@@ -13,6 +13,7 @@ using Action = sql::Choice::Action;
 
 constexpr ClusterId kCluster{7};
 constexpr base::MonotonicTime kNow{std::chrono::hours(1)};
+constexpr int64_t kFirstHeartbeat = 1;  // what an earlier look has found on every server
 
 bool leads_through(Log log, Log position) {
   return (log & ((1U << std::bit_width(position)) - 1)) == position;
@@ -78,6 +79,10 @@ class Surveyor {
     return is_self_named(server) && data(server).epoch <= self_.epoch &&
            takeover_of(data(server)) != takeover_of(self_);
   }
+  bool is_used_by_other(int server) const {
+    const Instance& other = world_.instances[&self_ == world_.instances.data() ? 1 : 0];
+    return other.serving && other.connection == server && is_writable(server);
+  }
   std::string address_of(int server) const {
     if (model_.single_address) return "";
     return {static_cast<char>('a' + world_.servers[server].address)};
@@ -118,6 +123,7 @@ class Surveyor {
       if (!world_.servers[i].primary) continue;
       seen.self_named = is_self_named(i);
       seen.history = history_of(i);
+      if (is_used_by_other(i)) seen.heartbeat = kFirstHeartbeat + 1;
     }
     return situation;
   }
@@ -137,6 +143,7 @@ class Surveyor {
     memory.takeover = takeover_of(self_);
     if (self_.home_away != Timer::kUnset) memory.home_away_since = start_of(self_.home_away);
     for (int i = 0; i < kServers; ++i) {
+      memory.first_heartbeats[address_of(i)] = kFirstHeartbeat;
       if (self_.rival[i]) memory.rivals.insert(address_of(i));
       if (self_.writable_for[i] != Timer::kUnset)
         memory.writable_since[address_of(i)] = start_of(self_.writable_for[i]);
@@ -175,6 +182,12 @@ class Surveyor {
       require(
           data(i).epoch < data(chosen).epoch || takeover_of(data(i)) == takeover_of(data(chosen)),
           "a server is used beside one with a later or a conflicting takeover");
+    }
+    const bool needs_witness =
+        model_.events == ChoiceModel::Events::kFaults && !self_.remembers && is_self_named(chosen);
+    for (int i = 0; i < kServers && needs_witness; ++i) {
+      require(!is_listed(i) || answers(i) || is_used_by_other(chosen),
+              "a new instance starts on a server that a silent one may have replaced");
     }
     if (!is_writable(chosen)) return;  // see check_read() and use()
     if (chosen == home) {

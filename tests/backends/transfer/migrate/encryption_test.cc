@@ -146,7 +146,7 @@ TEST_F(Sealed, ADataDirectoryIsReadWithItsKeysAndStaysAsItIs) {
   EXPECT_THAT(shop_.migrate("native:n", "sqlite:none", other), HasSubstr("secretbox/key/"));
   migrate::Options right = with("enc");
   ASSERT_EQ(shop_.migrate("native:n", "sqlite:s", right), "");
-  EXPECT_THAT(values_of(shop_, "sqlite:s"),
+  EXPECT_THAT(values_of(shop_, "sqlite:s", with("enc")),
               testing::ElementsAre(testing::Pair("/plain", "p"), testing::Pair("/s/a", kCanary),
                                    testing::Pair("/s/b", kCanary)));
   // A new key would have the server store its seeds anew.
@@ -166,7 +166,9 @@ TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
   ASSERT_EQ(shop_.migrate("snapshot:plain", "native:n"), "");
   serve_secrets(shop_, *key_manager("enc"), "n");
   migrate::Options right = with("enc");
-  ASSERT_EQ(shop_.migrate("native:n", "snapshot:open", right), "");
+  migrate::Options decrypting = right;
+  decrypting.decrypt = true;
+  ASSERT_EQ(shop_.migrate("native:n", "snapshot:open", decrypting), "");
   const migrate::Fingerprint wanted = shop_.report.source;
   ASSERT_THAT(read("open"), HasSubstr(kCanary));
 
