@@ -100,6 +100,7 @@ func (r *round) flags() []string {
 	add(r.backups, "--backup-url="+r.backupURL(), "--backup-archive-interval=500ms", "--backup-retention-count=2")
 	add(r.tinyCache, fmt.Sprint("--value-cache-bytes=", mib))
 	add(r.quotas, "--quota-config="+r.quotaFile())
+	add(r.quotas, "--metrics-name-tenants") // its check of the usage needs the prefixes, with auth too
 	add(r.native(), "--max-wals=1")
 	// The shares that the server takes of a cgroup's limit.
 	add(r.memoryLimit, fmt.Sprint("--memory-limit-bytes=", container*7/10), fmt.Sprint("--memory-start-limit-bytes=", container*9/10))
