@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <thread>
 
 #include "tests/raft/peer/closed_port.h"
@@ -49,11 +48,7 @@ TEST(PeerNetwork, KeepsTheOrderOfAStream) {
   a.know(b);
   b.know(a);
   // Until both streams are open, messages take other routes and may overtake each other.
-  const auto reads_both_streams = [](const TestMember& member) {
-    return std::ranges::count(member.logger.messages(),
-                              "established TCP streaming connection with remote peer") >= 2;
-  };
-  ASSERT_TRUE(tests::eventually([&] { return reads_both_streams(a) && reads_both_streams(b); }));
+  ASSERT_TRUE(a.reads_both_streams() && b.reads_both_streams());
   constexpr uint64_t kCount = 2000;
   const auto owner = std::make_shared<const std::string>(5000, 'd');
   for (uint64_t i = 1; i <= kCount; ++i) {
@@ -84,14 +79,15 @@ TEST(PeerNetwork, FindsAMemberThatComesBack) {
   const uint16_t port = b->port();
   a.know(*b);
   b->know(a);
-  ASSERT_TRUE(a.hears(*b) && b->hears(a));
+  // Only the end of a stream that it writes tells a member that the other is unreachable.
+  ASSERT_TRUE(a.reads_both_streams() && b->reads_both_streams());
   const TestMember elsewhere(2);
   b.reset();
   ASSERT_TRUE(a.hears(elsewhere, false));
   EXPECT_TRUE(a.node.wait([&] { return !a.node.unreachable.empty(); }));
   b = std::make_unique<TestMember>(2, kCluster, port);
   b->know(a);
-  ASSERT_TRUE(a.hears(*b) && b->hears(a));
+  ASSERT_TRUE(a.hears(*b) && b->reads_both_streams());
   a.network().send({message(Type::kHeartbeat, a, *b, 1)});
   EXPECT_TRUE(b->node.wait_messages(1));
 }
@@ -121,7 +117,7 @@ TEST(PeerNetwork, ARemovedMemberIsToldSo) {
   TestMember a(1), b(2);
   a.know(b);
   b.know(a);
-  ASSERT_TRUE(a.hears(b) && b.hears(a));
+  ASSERT_TRUE(a.reads_both_streams() && b.reads_both_streams());
   a.network().remove_member(b.id());
   EXPECT_TRUE(b.node.wait([&] { return b.node.removals > 0; }));
   a.know(b);

@@ -116,6 +116,13 @@ class TestMember : public WiredMember {
     return tests::eventually(
         [&] { return network().active_since(other.id()).has_value() == heard; });
   }
+  // Waits until both streams from its only peer are open. hears() is true with any one stream.
+  bool reads_both_streams() const {
+    return tests::eventually([&] {
+      return std::ranges::count(logger.messages(),
+                                "established TCP streaming connection with remote peer") >= 2;
+    });
+  }
 
   TestNode node;
 };
