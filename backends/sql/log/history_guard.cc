@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/base/status.h"
+#include "backends/contract/default_bump.h"
 #include "backends/sql/tables/loader.h"
 #include "backends/sql/tables/log_check.h"
 #include "backends/sql/tables/log_table.h"
@@ -206,7 +207,7 @@ absl::StatusOr<HistoryGuard::Plan> HistoryGuard::plan(Session& session,
                                                       const Instance& instance) {
   KEELSON_ASSIGN_OR_RETURN(const bool lost, has_lost_history(session, stored, instance));
   // A bump that this instance has not seen is already above its revisions.
-  const bool healed = stored.bumped >= progress_.bumped() + kDefaultBump;
+  const bool healed = stored.bumped >= progress_.bumped() + backends::kDefaultBump;
   unhealed_loss_ = (unhealed_loss_ || lost) && !healed;
   Plan out{.record = stored};
   const std::optional<int64_t> epoch = epoch_to_take(server, stored);

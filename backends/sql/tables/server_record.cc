@@ -6,6 +6,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
+#include "backends/contract/default_bump.h"
 #include "backends/sql/tables/batch.h"
 #include "backends/sql/tables/bucket_rows.h"
 #include "backends/sql/tables/loader.h"
@@ -113,7 +114,7 @@ int64_t bump_amount(const ServerRecord& record, int64_t now) {
   constexpr int64_t kMaxAge = int64_t{100} * 365 * 86'400'000;
   const int64_t since = std::max(record.created_at, record.bumped_at);
   const int64_t age = since == 0 ? 0 : std::clamp<int64_t>(now - since, 0, kMaxAge);
-  return kDefaultBump + kRevisionsPerMillisecond * age;
+  return backends::kDefaultBump + kRevisionsPerMillisecond * age;
 }
 
 bool supports_bump(const InstanceRow& instance) {

@@ -17,8 +17,6 @@ namespace keelson::sql {
 
 // The batches of bumps have this instance ID, and ServerRecord::bumped as their counter.
 inline constexpr int64_t kBumpInstance = 0;
-// More revisions than a failover can lose.
-inline constexpr int64_t kDefaultBump = 1'000'000'000;
 
 // The moment at which instances or the operator began to use a server.
 struct Takeover {

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "api/base/bytes.h"
+#include "backends/contract/default_bump.h"
 
 namespace keelson::migrate {
 
@@ -18,12 +19,12 @@ std::string revision_key(Revision main) {
 }
 
 int64_t bump_for_restore(Revision revision, base::WallTime now) {
-  constexpr int64_t kMinBump = 1'000'000'000;
   constexpr int64_t kRevisionsPerMillisecond = 100;  // more than a store keeps up
   constexpr std::chrono::sys_days kStart = std::chrono::year(2027) / 1 / 1;
   const int64_t elapsed =
       (now.since_epoch - kStart.time_since_epoch()) / std::chrono::milliseconds(1);
-  return kMinBump + std::max<int64_t>(kRevisionsPerMillisecond * elapsed - revision, 0);
+  return backends::kDefaultBump +
+         std::max<int64_t>(kRevisionsPerMillisecond * elapsed - revision, 0);
 }
 
 void Bumped::rows(Bucket bucket, const backends::RowVisitor& visit) {

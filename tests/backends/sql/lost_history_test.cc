@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "backends/contract/default_bump.h"
 #include "backends/sql/tables/batch.h"
 #include "backends/sql/tables/server_record.h"
 #include "tests/backends/sql/server_harness.h"
@@ -48,7 +49,7 @@ class LostHistory : public testing::Test {
   }
   static int64_t bumps_after_a_write(Server& server) {
     EXPECT_TRUE(eventually([&] { return server.put("later") == model::Error::kNone; }));
-    return server.running->store().published_revision() / sql::kDefaultBump;
+    return server.running->store().published_revision() / backends::kDefaultBump;
   }
 
   Machine machine_;
@@ -195,7 +196,7 @@ TEST_F(LostHistory, AHeadThatIsNotTheEndOfTheLogIsReportedAndNotBumped) {
 TEST_F(LostHistory, ALostBumpIsExceeded) {
   const auto a = start("a");
   copy_tables("", "replica_");
-  ASSERT_OK(sql::bump_revision(*shared_.file->connect({}).value(), 3 * sql::kDefaultBump));
+  ASSERT_OK(sql::bump_revision(*shared_.file->connect({}).value(), 3 * backends::kDefaultBump));
   EXPECT_EQ(bumps_after_a_write(*a), 3);
   fail_over({a.get()}, true);
   EXPECT_EQ(bumps_after_a_write(*a), 4);
@@ -243,7 +244,7 @@ TEST(BumpAmount, ALaterRestoreLeadsHigherWhicheverDumpItLoads) {
     restored.bumped += sql::bump_amount(restored, hour * kHour);
     restored.bumped_at = hour * kHour;
   }
-  EXPECT_GT(sql::bump_amount(monday, 102 * kHour), restored.bumped + sql::kDefaultBump);
+  EXPECT_GT(sql::bump_amount(monday, 102 * kHour), restored.bumped + backends::kDefaultBump);
 }
 
 TEST_F(LostHistory, NoBumpIsWrittenWhileAnOlderReleaseIsLive) {

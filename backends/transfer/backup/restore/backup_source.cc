@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_format.h"
 #include "api/base/status.h"
+#include "backends/contract/default_bump.h"
 #include "backends/storage/crypt/envelope/encrypted_rows.h"
 #include "backends/transfer/backup/restore/restored_rows.h"
 
@@ -77,8 +78,9 @@ absl::StatusOr<int64_t> BackupSource::choose_bump(const RestorePoint& point) {
     }
   }
   const int64_t enough =
-      ((highest - point.revision + kDefaultBump / 2) / kDefaultBump + 1) * kDefaultBump;
-  if (!options_.several_members || enough == kDefaultBump) return enough;
+      ((highest - point.revision + backends::kDefaultBump / 2) / backends::kDefaultBump + 1) *
+      backends::kDefaultBump;
+  if (!options_.several_members || enough == backends::kDefaultBump) return enough;
   return absl::FailedPreconditionError(absl::StrFormat(
       "an earlier restore has reached revision %d, and all members need the same bump: pass "
       "--bump-revision=%d to each. Only for a further member of that earlier restore, pass the "

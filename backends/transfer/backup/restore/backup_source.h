@@ -11,9 +11,6 @@
 
 namespace keelson::backup {
 
-// Far more than a cluster writes between a restore point and its failure.
-inline constexpr int64_t kDefaultBump = 1'000'000'000;
-
 struct RestoreOptions {
   std::string timeline;  // "": see choose_timeline()
   Target target;

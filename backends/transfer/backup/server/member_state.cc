@@ -8,6 +8,7 @@
 #include "api/base/read_small_file.h"
 #include "api/base/replace_file.h"
 #include "api/base/status.h"
+#include "backends/contract/default_bump.h"
 #include "backends/contract/formats/backup_state_file.h"
 
 namespace keelson::backup {
@@ -95,10 +96,10 @@ void MemberState::set_chosen_by_operator() {
 }
 
 std::vector<MissingWrites> MemberState::missing_in(const UnservedStore& store) const {
-  // Only an operator bumps a store that was refused.
-  constexpr Revision kLeastBump = 1'000'000'000;
   const Revision advance = store.revision - refused_.revision;
-  if (store.cluster != refused_.cluster || advance < 0 || advance >= kLeastBump) return {};
+  // Only an operator bumps a store that was refused.
+  const bool was_bumped = advance >= backends::kDefaultBump;
+  if (store.cluster != refused_.cluster || advance < 0 || was_bumped) return {};
   std::vector<MissingWrites> missing = missing_;
   // The right disk is back.
   std::erase_if(missing, [&](const MissingWrites& each) {
