@@ -17,7 +17,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "backends/contract/log.h"
+#include "backends/contract/log_end.h"
 #include "backends/native/replica/log_thread.h"
 #include "backends/native/replication/peer_receiver.h"
 #include "backends/native/startup/member_id.h"
@@ -38,7 +40,7 @@ class NativeLog final : public backends::Log,
   // The read-only alternative to start(): delivers all entries and serves nothing. The directory is
   // not modified, and stays locked until the log is destroyed.
   // REQUIRES: called once, and only destroyed afterwards.
-  absl::Status read(backends::LogListener& listener);
+  absl::StatusOr<backends::LogEnd> read(backends::LogListener& listener);
   void stop() override;
 
   // --- native_log.cc ---

@@ -168,7 +168,7 @@ absl::Status NativeLog::save_first_checkpoint() {
   return absl::OkStatus();
 }
 
-absl::Status NativeLog::read(backends::LogListener& listener) {
+absl::StatusOr<backends::LogEnd> NativeLog::read(backends::LogListener& listener) {
   KEELSON_CHECK(phase_ == Phase::kNew, "a log is started or read once");
   phase_ = Phase::kLoading;
   KEELSON_RETURN_IF_ERROR(directory_.find());
@@ -179,8 +179,11 @@ absl::Status NativeLog::read(backends::LogListener& listener) {
       StoredState stored,
       StoredState::read({directory_, options_, parts_, encryption_}, {}, report));
   LogMembers members(options_.max_learners);
-  return DeliveredState::deliver_offline(std::move(stored), {listener, members, *databases_.get()},
-                                         report);
+  const backends::LogEnd end{stored.metadata().cluster, stored.metadata().member,
+                             stored.log().last};
+  KEELSON_RETURN_IF_ERROR(DeliveredState::deliver_offline(
+      std::move(stored), {listener, members, *databases_.get()}, report));
+  return end;
 }
 
 // --- The stop ---

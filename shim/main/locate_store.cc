@@ -1,7 +1,7 @@
 #include "shim/main/locate_store.h"
 
 #include "api/base/status.h"
-#include "backends/native/startup/seed.h"
+#include "backends/native/startup/stopped_member.h"
 #include "backends/native/startup/unfinished.h"
 #include "backends/sqlite/unfinished.h"
 #include "backends/transfer/migrate/locate.h"
@@ -114,8 +114,8 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
       KEELSON_RETURN_IF_ERROR(
           sqlite::refuse_unfinished(startup.default_sqlite_file(), runtime.files));
     }
-    startup.restored =
-        native::is_unserved_seed(runtime.files, startup.native_database(), startup.wal_dir());
+    native::StoppedMember member(runtime.files, startup.native_database(), startup.wal_dir());
+    startup.restored = member.is_unserved_seed();
     if (startup.config.backend == base::Backend::kMemory) locate_memory(startup, runtime);
     // A native store that was in use is normal here: a migration to SQL leaves its source behind.
     if (startup.backend().sql && startup.restored) report_ignored_store("native", startup, runtime);

@@ -7,7 +7,7 @@
 #include "api/base/request_timeout.h"
 #include "api/base/status.h"
 #include "api/base/waiter.h"
-#include "backends/native/startup/seed.h"
+#include "backends/native/startup/stopped_member.h"
 #include "backends/transfer/migrate/bump.h"
 
 namespace keelson::main {
@@ -53,10 +53,9 @@ sql::SavedPosition StartCheck::read_own_position() const {
 
 void StartCheck::look_at_native_store() {
   if (!owns_directory()) return;
-  const std::string database = startup_.native_database(), wal_dir = startup_.wal_dir();
-  facts_.native_log = native::read_log_end(runtime_.files, database, wal_dir);
-  if (facts_.found == StoreFound::kNothing)
-    facts_.has_native_writes = native::may_have_writes(runtime_.files, database, wal_dir);
+  native::StoppedMember member(runtime_.files, startup_.native_database(), startup_.wal_dir());
+  facts_.native_log = member.log_end();
+  if (facts_.found == StoreFound::kNothing) facts_.has_native_writes = member.may_have_writes();
 }
 
 absl::Status StartCheck::check_directory() {

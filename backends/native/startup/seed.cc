@@ -6,7 +6,6 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/native/database/checkpoint_file.h"
 #include "raft/wal/wal.h"
 
 namespace keelson::native {
@@ -53,47 +52,6 @@ absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
   KEELSON_RETURN_IF_ERROR(log->append(entries, state));
   KEELSON_RETURN_IF_ERROR(log->append_snapshot(snapshot));
   return log->sync();
-}
-
-// A seed is at term 1, and the first election raises the term. The file is looked at first, so that
-// the long log of a directory that was in use is not read.
-bool is_unserved_seed(base::FileSystem& files, const std::string& database,
-                      const std::string& wal_dir) {
-  absl::StatusOr<std::unique_ptr<base::File>> file = files.open(database, base::OpenMode::kRead, 0);
-  if (!file.ok()) return false;
-  const auto rows = CheckpointFile::open(*std::move(file));
-  if (!rows.ok() || (*rows)->term() > Term(1)) return false;
-  wal::Recovered log;
-  if (!wal::recover(files, wal_dir, Index(), log).ok()) return false;
-  return log.restored_at != Index() && log.state.term == Term(1) && log.last == (*rows)->index();
-}
-
-bool may_have_writes(base::FileSystem& files, const std::string& database,
-                     const std::string& wal_dir) {
-  absl::StatusOr<std::unique_ptr<base::File>> file = files.open(database, base::OpenMode::kRead, 0);
-  if (!file.ok()) return files.exists(wal_dir);
-  const auto rows = CheckpointFile::open(*std::move(file));
-  if (!rows.ok()) return true;
-  bool has_keys = false;
-  (*rows)->rows(backends::Bucket::kKey, [&](std::string_view, std::string_view) {
-    has_keys = true;
-    return false;
-  });
-  if (has_keys) return true;
-  wal::Recovered log;
-  return !wal::recover(files, wal_dir, Index(), log).ok() || log.last > (*rows)->index();
-}
-
-backends::LogEnd read_log_end(base::FileSystem& files, const std::string& database,
-                              const std::string& wal_dir) {
-  absl::StatusOr<std::unique_ptr<base::File>> file = files.open(database, base::OpenMode::kRead, 0);
-  if (!file.ok()) return {};
-  const auto rows = CheckpointFile::open(*std::move(file));
-  wal::Recovered log;
-  if (!rows.ok() || !wal::recover(files, wal_dir, (*rows)->index(), log).ok()) return {};
-  Metadata metadata;
-  if (!decode(log.metadata, metadata)) return {};
-  return {metadata.cluster, metadata.member, log.last};
 }
 
 }  // namespace keelson::native

@@ -10,7 +10,6 @@
 #include "api/base/digest.h"
 #include "api/base/file.h"
 #include "api/base/random.h"
-#include "backends/contract/log_end.h"
 #include "backends/native/startup/bootstrap.h"
 
 namespace keelson::native {
@@ -44,20 +43,5 @@ BootstrapPlan plan_seed(const SeedMember& member, std::string_view content, base
 // does.
 absl::Status write_seed_log(base::FileSystem& files, const std::string& dir,
                             const BootstrapPlan& plan);
-
-// Whether a restore or a migration has made this database file and write-ahead log, and no member
-// has run on them since. The file then holds the whole state. False if either cannot be read.
-// Changes nothing.
-bool is_unserved_seed(base::FileSystem& files, const std::string& database,
-                      const std::string& wal_dir);
-
-// False if there is no member, or if it has never had a key, as after the first start of a package.
-// Changes nothing.
-bool may_have_writes(base::FileSystem& files, const std::string& database,
-                     const std::string& wal_dir);
-
-// Empty if there is no member, or it cannot be read. Changes nothing.
-backends::LogEnd read_log_end(base::FileSystem& files, const std::string& database,
-                              const std::string& wal_dir);
 
 }  // namespace keelson::native

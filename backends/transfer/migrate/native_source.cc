@@ -3,7 +3,6 @@
 
 #include "api/base/status.h"
 #include "backends/native/native_log.h"
-#include "backends/native/startup/seed.h"
 #include "backends/transfer/migrate/source.h"
 
 namespace keelson::migrate {
@@ -55,21 +54,19 @@ class NativeSource final : public Source {
 
   absl::Status load(State& state) override {
     IntoState listener(state);
-    KEELSON_RETURN_IF_ERROR(log_->read(listener));
+    KEELSON_ASSIGN_OR_RETURN(end_, log_->read(listener));
     state.encrypt_with(key_manager_.keys());
     return base::with_context(folder_, listener.status());
   }
 
-  sql::CopySource describe() const override {
-    const std::string wal_dir = wal_dir_.empty() ? folder_ + "/member/wal" : wal_dir_;
-    return {.log = native::read_log_end(parts_.files, folder_ + "/member/snap/db", wal_dir)};
-  }
+  sql::CopySource describe() const override { return {.log = end_}; }
 
  private:
   const std::string folder_, wal_dir_;
   const Parts parts_;
   crypt::KeyManager key_manager_;
   std::unique_ptr<native::NativeLog> log_;
+  backends::LogEnd end_;
 };
 
 }  // namespace
