@@ -180,7 +180,8 @@ func TestRecipeFork(t *testing.T) {
 
 	const checks = `kubectl -n shop get deployment web && ! kubectl -n kube-node-lease get lease node-1 &&
   kubectl get widgets.v1.example.com a && ! kubectl get widgets.v2.example.com a`
-	run(t, fmt.Sprintf("-rounds 1 -from '%s --to-revision=%d' kine-sqlite -- sh -c '%s'", cluster.snapshot, cluster.revision, checks))
+	source = fmt.Sprintf("%s --encryption-config=%s --to-revision=%d", cluster.snapshot, cluster.encryption, cluster.revision)
+	run(t, fmt.Sprintf("-rounds 1 -from '%s' kine-sqlite -- sh -c '%s'", source, checks))
 	if calls := cluster.webhookCalls.Load(); calls > 0 {
 		t.Errorf("the copies called the original's webhooks %d times", calls)
 	}
