@@ -1,19 +1,13 @@
 # Functions that declare the project's libraries and test binaries.
 
-# keelson_own_code(TARGET) turns on the warnings and, with KEELSON_UNITY, compiles the target's
-# sources as one translation unit per folder. Most of a small file's compile time goes into the
-# standard headers. File-local names must therefore be unique within a folder.
+# keelson_own_code(TARGET) turns on the warnings and, with KEELSON_UNITY, compiles the target's sources as one
+# translation unit. File-local names must therefore be unique within a namespace.
 function(keelson_own_code target)
   target_compile_options(${target} PRIVATE ${KEELSON_WARNINGS})
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${KEELSON_UNITY} UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
-  foreach(source ${sources})
-    cmake_path(ABSOLUTE_PATH source)
-    cmake_path(GET source PARENT_PATH folder)
-    cmake_path(GET folder FILENAME group)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
-  endforeach()
+  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP all)
 endfunction()
 
 # keelson_hot_code(TARGET) is for code that runs for every request. GCC limits how much inlining may
@@ -36,17 +30,49 @@ function(keelson_cold_code target)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
-# keelson_module(NAME [FOLDERS folder...] [DEPS module...] [LIBS external-target...])
-#   Declares the folder of the calling CMakeLists.txt as a module: a static library of its *.cc files
-#   and those of the sub-folders in FOLDERS. DEPS are other modules and must match the layer table in
-#   docs/ARCHITECTURE.md, which tests/tidy checks by the includes.
-function(keelson_module name)
-  cmake_parse_arguments(arg "" "" "FOLDERS;DEPS;LIBS" ${ARGN})
-  list(TRANSFORM arg_FOLDERS APPEND /*.cc)
-  file(GLOB sources CONFIGURE_DEPENDS *.cc ${arg_FOLDERS})
+# keelson_library(NAME [HOT | COLD | BUSY_IN_TESTS] [FOLDERS folder...] [TREES folder...] [LIBS target...])
+#   Declares a static library of the *.cc files in FOLDERS, and of those in and below TREES. The options are the
+#   three functions above.
+function(keelson_library name)
+  cmake_parse_arguments(arg "HOT;COLD;BUSY_IN_TESTS" "" "FOLDERS;TREES;LIBS" ${ARGN})
+  set(sources)
+  foreach(folder ${arg_FOLDERS})
+    file(GLOB found CONFIGURE_DEPENDS ${folder}/*.cc)
+    list(APPEND sources ${found})
+  endforeach()
+  foreach(tree ${arg_TREES})
+    file(GLOB_RECURSE found CONFIGURE_DEPENDS ${tree}/*.cc)
+    list(APPEND sources ${found})
+  endforeach()
   add_library(${name} STATIC ${sources})
   keelson_own_code(${name})
-  target_link_libraries(${name} PUBLIC ${arg_DEPS} ${arg_LIBS})
+  target_link_libraries(${name} PUBLIC ${arg_LIBS})
+  if(arg_HOT)
+    keelson_hot_code(${name})
+  elseif(arg_COLD)
+    keelson_cold_code(${name})
+  elseif(arg_BUSY_IN_TESTS)
+    keelson_busy_in_tests(${name})
+  endif()
+endfunction()
+
+# keelson_with_bugs(NAME LIBRARY [source...]) declares the library, or these of its units' sources, with the bugs of
+# api/base/injected_bug.h compiled in. The linker prefers those objects. Under a sanitizer, the tests that switch a bug
+# on do not run, so NAME is the library itself.
+function(keelson_with_bugs name library)
+  if(KEELSON_SANITIZE)
+    add_library(${name} ALIAS ${library})
+    return()
+  endif()
+  set(sources ${ARGN})
+  if(NOT sources)
+    get_target_property(sources ${library} SOURCES)
+  endif()
+  add_library(${name} OBJECT ${sources})
+  keelson_own_code(${name})
+  keelson_cold_code(${name})
+  target_compile_definitions(${name} PRIVATE KEELSON_INJECT_BUGS)
+  target_link_libraries(${name} PUBLIC ${library})
 endfunction()
 
 # keelson_test(NAME [TIMEOUT seconds] [EXCEPT pattern...] [DEPS target...])

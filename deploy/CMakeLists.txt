@@ -9,9 +9,9 @@ set(texts ${CMAKE_CURRENT_BINARY_DIR}/texts)
 string(TIMESTAMP date "%Y-%m-%d" UTC)  # or SOURCE_DATE_EPOCH
 string(TIMESTAMP moment "%a, %d %b %Y 00:00:00 +0000" UTC)
 file(MAKE_DIRECTORY ${texts})
-add_executable(write_manual ${CMAKE_SOURCE_DIR}/shim/cli/manual/write_manual.cc)
+add_executable(write_manual ${CMAKE_SOURCE_DIR}/cli/manual/write_manual.cc)
 keelson_own_code(write_manual)
-target_link_libraries(write_manual PRIVATE shim_cli)
+target_link_libraries(write_manual PRIVATE cli_commands)
 set(manual ${texts}/keelson.1 ${texts}/keelson ${texts}/_keelson ${texts}/keelson.fish ${texts}/flags.md)
 set(packed ${texts}/keelson.1.gz ${texts}/changelog.gz ${texts}/changelog.Debian.gz)
 configure_file(debian/changelog.in ${texts}/changelog.Debian @ONLY)
@@ -23,7 +23,7 @@ add_custom_command(
   WORKING_DIRECTORY ${texts}
   DEPENDS write_manual ${CMAKE_SOURCE_DIR}/CHANGELOG.md ${texts}/changelog.Debian VERBATIM)
 add_custom_target(manual ALL DEPENDS ${manual} ${packed})
-# Updates the committed copy, which tests/shim/cli compares with the tables.
+# Updates the committed copy, which tests/cli/commands compares with the tables.
 add_custom_target(flag_reference
   COMMAND ${CMAKE_COMMAND} -E copy_if_different ${texts}/flags.md ${CMAKE_SOURCE_DIR}/docs/operating/flags.md VERBATIM)
 add_dependencies(flag_reference manual)

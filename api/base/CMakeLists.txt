@@ -1,7 +1,3 @@
-keelson_module(api_base LIBS absl::any_invocable absl::cord absl::flat_hash_map absl::status absl::statusor
-                             absl::str_format absl::strings)
-keelson_hot_code(api_base)
-
 # A library of its own, so that a new commit compiles one small file and links only what shows it.
 set(build_info ${CMAKE_CURRENT_BINARY_DIR}/build_info.cc)
 add_custom_target(write_build_info

@@ -41,6 +41,15 @@ add_library(api_proto_all STATIC EXCLUDE_FROM_ALL ${test_messages})
 target_link_libraries(api_proto_all PUBLIC api_proto)
 keelson_cold_code(api_proto_all)
 
+# One unit each. Every generated file has these two names for itself, so they get the file's ID as a suffix.
+set_target_properties(api_proto api_proto_all PROPERTIES
+  UNITY_BUILD ${KEELSON_UNITY} UNITY_BUILD_BATCH_SIZE 0 UNITY_BUILD_UNIQUE_ID KEELSON_FILE_ID
+  UNITY_BUILD_CODE_BEFORE_INCLUDE [[
+#define KEELSON_PASTE(a, b) a##b
+#define KEELSON_JOIN(a, b) KEELSON_PASTE(a, b)
+#define schemas KEELSON_JOIN(schemas_, KEELSON_FILE_ID)
+#define file_default_instances KEELSON_JOIN(file_default_instances_, KEELSON_FILE_ID)]])
+
 add_library(api_grpc STATIC ${stubs})
 target_link_libraries(api_grpc PUBLIC api_proto grpcpp)
 set_target_properties(api_grpc PROPERTIES UNITY_BUILD ${KEELSON_UNITY})

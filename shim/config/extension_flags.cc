@@ -2,7 +2,7 @@
 
 namespace keelson::config {
 
-std::span<const FlagSpec> extension_flags() {
+[[gnu::weak]] std::span<const FlagSpec> extension_flags() {
   return {};
 }
 

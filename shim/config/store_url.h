@@ -22,7 +22,7 @@ struct StoreUrl {
   base::Backend backend = base::Backend::kMemory;
   std::string kine_place;  // what kine opens; "" for an SQLite URI that gives kine no file
   // Every place that the URL can mean to kine, libpq or an earlier release, without duplicates;
-  // backends/transfer/migrate/locate.h chooses among them. The first is where --endpoint has always
+  // backends/places/locate.h chooses among them. The first is where --endpoint has always
   // kept its data. For PostgreSQL, the last is libpq's reading. Empty only for memory.
   std::vector<std::string> places;
   bool default_file = false;  // an SQLite URL without a path

@@ -13,9 +13,3 @@ add_custom_command(OUTPUT assets.cc
                    COMMENT "Embedding the console's pages" VERBATIM)
 add_library(shim_console_assets STATIC ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
 target_include_directories(shim_console_assets PRIVATE ${CMAKE_SOURCE_DIR})
-
-keelson_module(shim_console
-               DEPS api_base api_model api_kubernetes api_kubernetes_objects backends_crypt backends_objects backends_undo shim_auth shim_diagnostics shim_http shim_watch
-               LIBS build_info shim_console_assets absl::function_ref absl::strings OpenSSL::Crypto
-                    nlohmann_json::nlohmann_json)
-keelson_cold_code(shim_console)

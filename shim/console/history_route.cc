@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "api/base/status.h"
-#include "backends/transfer/undo/history/row_json.h"
-#include "backends/transfer/undo/past/backup_past.h"
+#include "backends/transfer/history/backup_changes.h"
+#include "backends/transfer/history/row_json.h"
 #include "shim/console/store_past.h"
 
 namespace keelson::console {
@@ -16,9 +16,9 @@ namespace {
 constexpr size_t kMaxHistoryRows = 500;
 constexpr Revision kMaxStoreRevisions = 200'000;
 
-absl::StatusOr<undo::HistoryOptions> parse_history_query(const RouteCall& call) {
-  undo::HistoryOptions out{.selection = {call.sources.undo.storage_root},
-                           .every_change = call.query.has("all")};
+absl::StatusOr<history::HistoryOptions> parse_history_query(const RouteCall& call) {
+  history::HistoryOptions out{.selection = {call.sources.undo.storage_root},
+                              .every_change = call.query.has("all")};
   const std::pair<const char*, std::vector<std::string>*> lists[] = {
       {"namespace", &out.selection.namespaces},
       {"resource", &out.selection.types},
@@ -31,24 +31,25 @@ absl::StatusOr<undo::HistoryOptions> parse_history_query(const RouteCall& call) 
   return out;
 }
 
-JsonOrError list_changes(const Sources& sources, undo::ChangeSource& source,
-                         const undo::HistoryOptions& options) {
-  std::deque<undo::Row> newest;
+JsonOrError list_changes(const Sources& sources, history::ChangeSource& source,
+                         const history::HistoryOptions& options) {
+  std::deque<history::Row> newest;
   size_t count = 0;
-  const auto keep = [&](const undo::Row& row) {
+  const auto keep = [&](const history::Row& row) {
     ++count;
     newest.push_front(row);
     if (newest.size() > kMaxHistoryRows) newest.pop_back();
   };
-  KEELSON_ASSIGN_OR_RETURN(const undo::HistoryReport report,
-                           undo::read_history(source, options, undo::ValueReader(nullptr), keep));
-  Json out = undo::report_json(report);
+  KEELSON_ASSIGN_OR_RETURN(
+      const history::HistoryReport report,
+      history::read_history(source, options, history::ValueReader(nullptr), keep));
+  Json out = history::report_json(report);
   out["source"] = source.name();
   out["count"] = count;
   out["changes"] = Json::array();
-  for (const undo::Row& row : newest) {
+  for (const history::Row& row : newest) {
     out["changes"].push_back(
-        Json(undo::row_json(row, {options.selection.root, sources.undo.flags})));
+        Json(history::row_json(row, {options.selection.root, sources.undo.flags})));
   }
   return out;
 }
@@ -79,7 +80,7 @@ absl::StatusOr<objects::ObjectStore*> HistoryRoute::destination(const Sources& s
 JsonOrError HistoryRoute::read(const RouteCall& call) {
   constexpr int64_t kMaxHours = 24 * 366;
   const Sources& sources = call.sources;
-  KEELSON_ASSIGN_OR_RETURN(undo::HistoryOptions options, parse_history_query(call));
+  KEELSON_ASSIGN_OR_RETURN(history::HistoryOptions options, parse_history_query(call));
   KEELSON_ASSIGN_OR_RETURN(const int64_t hours, number_parameter(call.query, "hours"));
   const base::Lock one_at_a_time(reading_);
   const model::BackupStatus backups = sources.backups.status();
@@ -93,13 +94,11 @@ JsonOrError HistoryRoute::read(const RouteCall& call) {
   KEELSON_ASSIGN_OR_RETURN(objects::ObjectStore* const objects, destination(sources));
   // A server has no memory or disk to spare for more files, or for a copy of a full backup.
   backup::BackupReader reader(
-      *objects,
-      {runtime.files, runtime.digests, runtime.clock, runtime.threads, runtime.random,
-       runtime.logger, runtime.metrics},
+      *objects, runtime,
       {.encryption = {}, .parallel_downloads = 2, .unwrap = unwrap_with(sources.key_manager)});
-  const auto past = undo::make_backup_past(
+  history::BackupChanges changes(
       reader, {.timeline = backups.timeline, .with_base = false, .since = *options.since});
-  return list_changes(sources, *past, options);
+  return list_changes(sources, changes, options);
 }
 
 void HistoryRoute::stop() {

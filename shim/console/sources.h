@@ -23,7 +23,7 @@ namespace keelson::console {
 // What the History page needs to know of the server's flags.
 struct UndoSettings {
   std::string storage_root;  // --encryption-prefix, from kubernetes::storage_root()
-  std::string flags;         // see undo::CommandContext
+  std::string flags;         // see history::CommandContext
   // Connects to --backup-url. Thread-safe.
   std::function<absl::StatusOr<std::unique_ptr<objects::ObjectStore>>()> open_backups;
 };

@@ -8,24 +8,26 @@
 namespace keelson::console {
 namespace {
 
-class StorePast final : public undo::ChangeSource {
+class StorePast final : public history::ChangeSource {
  public:
   StorePast(model::Store& store, const base::Waiter& waiter, Revision max_revisions)
       : store_(store), waiter_(waiter), max_revisions_(max_revisions) {}
 
   std::string name() const override { return "this member's history"; }
 
-  absl::StatusOr<std::vector<undo::Span>> list_spans(std::vector<std::string>&) override {
+  absl::StatusOr<std::vector<history::Span>> list_spans(std::vector<std::string>&) override {
     const Revision compacted = store_.compacted_revision(), last = store_.published_revision();
-    return std::vector{undo::Span{std::max({Revision{1}, compacted, last - max_revisions_}), last}};
+    return std::vector{
+        history::Span{std::max({Revision{1}, compacted, last - max_revisions_}), last}};
   }
 
-  absl::Status read_base(const undo::Span&, const undo::KeyFilter&, undo::ChangeVisitor) override {
+  absl::Status read_base(const history::Span&, const history::KeyFilter&,
+                         history::ChangeVisitor) override {
     return absl::OkStatus();
   }
 
-  absl::Status read_changes(const undo::Span& span, const undo::KeyFilter& filter,
-                            undo::ChangeVisitor visit) override {
+  absl::Status read_changes(const history::Span& span, const history::KeyFilter& filter,
+                            history::ChangeVisitor visit) override {
     constexpr size_t kEventsPerChunk = 100;
     constexpr std::string_view kAllKeys("\0", 1);
     for (Revision next = span.first + 1; next <= span.last;) {
@@ -43,9 +45,9 @@ class StorePast final : public undo::ChangeSource {
   }
 
  private:
-  static undo::Change change_of(const model::Event& event) {
+  static history::Change change_of(const model::Event& event) {
     const model::Record& record = *event.record;
-    undo::Change out{.revision = record.mod(), .key = record.key(), .version = record.version()};
+    history::Change out{.revision = record.mod(), .key = record.key(), .version = record.version()};
     if (!record.tombstone()) out.value = record.value();
     if (event.previous) out.previous = event.previous->value();
     return out;
@@ -58,8 +60,9 @@ class StorePast final : public undo::ChangeSource {
 
 }  // namespace
 
-std::unique_ptr<undo::ChangeSource> make_store_past(model::Store& store, const base::Waiter& waiter,
-                                                    Revision max_revisions) {
+std::unique_ptr<history::ChangeSource> make_store_past(model::Store& store,
+                                                       const base::Waiter& waiter,
+                                                       Revision max_revisions) {
   return std::make_unique<StorePast>(store, waiter, max_revisions);
 }
 

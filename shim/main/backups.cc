@@ -7,11 +7,11 @@
 #include "api/base/status.h"
 #include "backends/transfer/backup/server/service.h"
 #include "backends/transfer/objects/open.h"
-#include "shim/cli/runtime.h"
 #include "shim/diagnostics/metrics_page.h"
 #include "shim/main/buffer_limits.h"
 #include "shim/main/restore_command.h"
 #include "shim/main/store_location.h"
+#include "shim/os/process.h"
 
 namespace keelson::main {
 
@@ -78,7 +78,7 @@ absl::Status Backups::open() {
   options.archive_interval = flags.duration("backup-archive-interval");
   limit_buffers(startup, options);
   KEELSON_ASSIGN_OR_RETURN(objects_,
-                           objects::open_store(url, components_.runtime, cli::find_variable));
+                           objects::open_store(url, components_.runtime, os::find_variable));
   store::RunningStore& store = components_.store;
   service_ = std::make_unique<backup::Service>(
       std::move(options),

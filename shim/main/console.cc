@@ -6,11 +6,11 @@
 #include "api/base/status.h"
 #include "api/kubernetes/keys.h"
 #include "backends/transfer/objects/open.h"
-#include "shim/cli/runtime.h"
 #include "shim/config/console_access.h"
 #include "shim/console/console.h"
 #include "shim/main/network_options.h"
 #include "shim/main/restore_command.h"
+#include "shim/os/process.h"
 #include "shim/transport/tls/self_signed.h"
 
 namespace keelson::main {
@@ -65,7 +65,7 @@ console::UndoSettings undo_settings(const Components& components) {
   const config::Values& flags = components.startup.flags();
   return {kubernetes::storage_root(flags.text("encryption-prefix")), undo_flags(components.startup),
           [url = flags.text("backup-url"), &runtime = components.runtime] {
-            return objects::open_store(url, runtime, cli::find_variable);
+            return objects::open_store(url, runtime, os::find_variable);
           }};
 }
 

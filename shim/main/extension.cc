@@ -2,7 +2,7 @@
 
 namespace keelson::main {
 
-absl::StatusOr<std::unique_ptr<Extension>> make_extension(const Components&) {
+[[gnu::weak]] absl::StatusOr<std::unique_ptr<Extension>> make_extension(const Components&) {
   return std::make_unique<Extension>();
 }
 

@@ -3,8 +3,8 @@
 #include "api/base/status.h"
 #include "backends/native/startup/stopped_member.h"
 #include "backends/native/startup/unfinished.h"
+#include "backends/places/locate.h"
 #include "backends/sqlite/unfinished.h"
-#include "backends/transfer/migrate/locate.h"
 #include "shim/config/store_url.h"
 #include "shim/main/diagnostics.h"
 
@@ -18,14 +18,14 @@ void report_problem(const config::Note& note, Startup& startup, const Runtime& r
   startup.findings.push_back(config_findings({note}).front());
 }
 
-std::optional<migrate::Kind> kind_shared_with_kine(base::Backend backend) {
+std::optional<places::Kind> kind_shared_with_kine(base::Backend backend) {
   switch (backend) {
     case base::Backend::kSqlite:
-      return migrate::Kind::kSqlite;
+      return places::Kind::kSqlite;
     case base::Backend::kPostgres:
-      return migrate::Kind::kPostgres;
+      return places::Kind::kPostgres;
     case base::Backend::kMysql:
-      return migrate::Kind::kMysql;
+      return places::Kind::kMysql;
     case base::Backend::kNative:
     case base::Backend::kMemory:
       break;
@@ -35,14 +35,13 @@ std::optional<migrate::Kind> kind_shared_with_kine(base::Backend backend) {
 
 // A migration within kine's database leaves its table behind.
 void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
-  const std::optional<migrate::Kind> kind = kind_shared_with_kine(startup.config.backend);
+  const std::optional<places::Kind> kind = kind_shared_with_kine(startup.config.backend);
   if (!kind) return;
-  const migrate::Endpoint store{.kind = *kind,
-                                .place = startup.config.sql.url,
-                                .schema = startup.config.sql.schema,
-                                .mysql = startup.config.sql.mysql};
-  for (const std::string& table :
-       migrate::find_kine_tables(store, runtime.files, runtime.digests)) {
+  const places::Endpoint store{.kind = *kind,
+                               .place = startup.config.sql.url,
+                               .schema = startup.config.sql.schema,
+                               .mysql = startup.config.sql.mysql};
+  for (const std::string& table : places::find_kine_tables(store, runtime.files, runtime.digests)) {
     startup.encryption_warning =
         "kine's table is still in the database, and --encryption-config does not encrypt it";
     report_problem(
@@ -83,7 +82,7 @@ void locate_memory(Startup& startup, const Runtime& runtime) {
 absl::Status locate_sqlite(Startup& startup, const Runtime& runtime) {
   std::string& path = startup.config.sql.url;
   const std::vector<std::string> found =
-      migrate::existing_files(startup.config.sql.places, runtime.files);
+      places::existing_files(startup.config.sql.places, runtime.files);
   if (!found.empty() && found[0] != path) {
     KEELSON_LOG(runtime.logger, kWarn, "using an existing SQLite file that the URL can also mean",
                 {"path", found[0]}, {"instead-of", path});
@@ -92,7 +91,7 @@ absl::Status locate_sqlite(Startup& startup, const Runtime& runtime) {
   const bool default_file = path == startup.default_sqlite_file();
   for (size_t i = 1; i < found.size(); ++i) {
     if (default_file && found[i] == config::kKineDefaultFile &&
-        migrate::has_unserved_copy(found[i], runtime.files, runtime.digests))
+        places::has_unserved_copy(found[i], runtime.files, runtime.digests))
       startup.elsewhere.unserved_file = found[i];
     report_problem(
         config::problem("ignoring another SQLite file that the URL can mean", {"ignored", found[i]},
@@ -127,7 +126,7 @@ absl::Status locate_store(Startup& startup, const Runtime& runtime) {
       if (must_exist) database.schema = config::kDefaultSchema;
       KEELSON_ASSIGN_OR_RETURN(
           startup.elsewhere,
-          migrate::locate_database(database.url, database.places, database.schema, must_exist));
+          places::locate_database(database.url, database.places, database.schema, must_exist));
       break;
     }
     case base::Backend::kSqlite:  // located first, so that its errors take precedence

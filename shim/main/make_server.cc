@@ -6,10 +6,9 @@
 
 namespace keelson::main {
 
-std::unique_ptr<transport::Server> make_client_server(const Startup& startup,
-                                                      const Runtime& runtime,
-                                                      const transport::MethodTable& methods,
-                                                      const http::Handlers& handlers) {
+[[gnu::weak]] std::unique_ptr<transport::Server> make_client_server(
+    const Startup& startup, const Runtime& runtime, const transport::MethodTable& methods,
+    const http::Handlers& handlers) {
   transport::ServerOptions server = server_options(startup);
   limit_buffers(startup, server);
   if (http2_debug_enabled()) server.trace_header = print_header_field;

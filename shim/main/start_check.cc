@@ -7,8 +7,8 @@
 #include "api/base/request_timeout.h"
 #include "api/base/status.h"
 #include "api/base/waiter.h"
+#include "backends/contract/revision_bump.h"
 #include "backends/native/startup/stopped_member.h"
-#include "backends/transfer/migrate/bump.h"
 
 namespace keelson::main {
 
@@ -126,7 +126,7 @@ absl::Status StartCheck::bump_revision(model::Store& store) const {
   const Revision archived = facts_.behind_backup ? facts_.behind_backup->revision : 0;
   const Revision current = store.published_revision();
   const Revision known = std::max({current, archived, facts_.served_last.bumped});
-  const int64_t amount = known - current + migrate::bump_for_restore(known, runtime_.clock.wall());
+  const int64_t amount = known - current + backends::bump_for_restore(known, runtime_.clock.wall());
   model::Command command;
   command.body = model::RevisionBumpRequest{amount};
   const std::optional<model::Reply> reply = base::Waiter().get<model::Reply>(

@@ -12,9 +12,9 @@
 #include "api/base/ids.h"
 #include "api/model/backup.h"
 #include "backends/contract/log_end.h"
+#include "backends/places/locate.h"
 #include "backends/sql/choice/position_file.h"
 #include "backends/sql/tables/found_store.h"
-#include "backends/transfer/migrate/locate.h"
 
 namespace keelson::main {
 
@@ -41,7 +41,7 @@ struct StartFacts {
   bool has_sqlite_file = false;         // the default one
   backends::LogEnd native_log = {};     // known only beside an SQL store that is new to it
 
-  migrate::StoresElsewhere elsewhere = {};
+  places::StoresElsewhere elsewhere = {};
   sql::FoundStore database = {};
   std::optional<model::MissingWrites> behind_backup = {};
 

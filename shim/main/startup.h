@@ -12,8 +12,8 @@
 #include "api/base/memory_budget.h"
 #include "api/base/runtime.h"
 #include "api/model/cluster.h"
+#include "backends/places/locate.h"
 #include "backends/sql/tables/found_store.h"
-#include "backends/transfer/migrate/locate.h"
 #include "shim/config/config.h"
 #include "shim/diagnostics/doctor_report.h"
 #include "shim/os/process.h"
@@ -36,7 +36,7 @@ struct Startup {
   config::Config config;     // locate_store() may change `sql`
   bool initialized = false;  // the data directory has a write-ahead log
   bool restored = false;     // a restore or a migration made it, and no server has run on it
-  migrate::StoresElsewhere elsewhere;  // what locate_store() has found besides
+  places::StoresElsewhere elsewhere;  // what locate_store() has found besides
   MemoryLimits memory;
   std::shared_ptr<base::MemoryBudget> budget;  // for responses
   uint64_t descriptor_limit = 0;

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
+#include <cstdlib>
 #include <fstream>
 #include <sstream>
 #include <vector>
@@ -156,6 +157,12 @@ void conceal_argument(char* argument, std::string_view shown) {
     shown.remove_suffix(1);
   }
   std::fill_n(argument + (secret.data() - argument), secret.size(), '*');
+}
+
+std::optional<std::string> find_variable(const std::string& name) {
+  const char* value = std::getenv(name.c_str());
+  if (value == nullptr) return std::nullopt;
+  return value;
 }
 
 std::vector<std::string> command_line() {

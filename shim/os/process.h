@@ -59,6 +59,9 @@ absl::Status disable_core_dumps();
 // asterisks. Every local user can read those arguments in the process list.
 void conceal_argument(char* argument, std::string_view shown);
 
+// The value of an environment variable; nothing if it is not set.
+std::optional<std::string> find_variable(const std::string& name);
+
 // The arguments that the process list shows for this process, its own name first.
 std::vector<std::string> command_line();
 

@@ -8,4 +8,4 @@ target_link_libraries(watch_bench PRIVATE shim_watch shim_os api_proto_all GTest
 
 add_executable(raft_bench raft_bench.cc)
 keelson_own_code(raft_bench)
-target_link_libraries(raft_bench PRIVATE raft_core)
+target_link_libraries(raft_bench PRIVATE raft)

@@ -2,17 +2,8 @@
 file(GLOB targets CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_*.cc)
 add_custom_target(fuzz_all)
 # Only the parsers: the rest of their modules would add every backend to this build.
-set(parsers backends/transfer/backup/format/documents.cc backends/transfer/backup/format/layout.cc backends/transfer/backup/format/segment.cc
-            backends/transfer/backup/server/schedule.cc backends/sql/crypt/key_status.cc shim/console/host_check.cc
-            shim/console/kube_protobuf.cc shim/console/value_text.cc
-            shim/console/yaml_writer.cc
-            shim/diagnostics/text.cc shim/tracing/trace_context.cc)
-list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
-add_library(parsers STATIC ${parsers})
-keelson_own_code(parsers)
-target_link_libraries(parsers PUBLIC api_base api_kubernetes_objects absl::str_format absl::time nlohmann_json::nlohmann_json)
-set(libraries parsers backends_bbolt backends_crypt backends_native backends_memory backends_objects backends_store
-              shim_auth shim_transport shim_rpc shim_config shim_gateway shim_os raft_peer raft_wal api_proto_all)
+set(libraries shim_console api_proto_all)
+
 foreach(source ${targets})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})

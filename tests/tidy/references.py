@@ -4,7 +4,7 @@ import posixpath
 import re
 from collections.abc import Iterable
 
-_SOURCE_PATH = re.compile(r"`((?:api|backends|raft|shim|tests|compat|deploy|docs)/[a-z0-9_/.]+)`")
+_SOURCE_PATH = re.compile(r"`((?:api|backends|cli|raft|shim|tests|compat|deploy|docs)/[a-z0-9_/.]+)`")
 _BUILT = ("compat/bin",)
 
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/base/status.h"
-#include "backends/contract/default_bump.h"
+#include "backends/contract/revision_bump.h"
 #include "backends/sql/tables/loader.h"
 #include "backends/sql/tables/log_check.h"
 #include "backends/sql/tables/log_table.h"

@@ -6,7 +6,7 @@
 
 #include "api/base/check.h"
 #include "api/base/status.h"
-#include "backends/contract/default_bump.h"
+#include "backends/contract/revision_bump.h"
 #include "backends/sql/tables/batch.h"
 #include "backends/sql/tables/bucket_rows.h"
 #include "backends/sql/tables/loader.h"

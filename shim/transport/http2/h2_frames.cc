@@ -7,7 +7,6 @@
 namespace keelson::transport {
 namespace {
 
-constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr size_t kSettingBytes = 6, kMostSettings = 100;  // etcd takes as many
 // A part of a header block below this size is work for nothing: clients fill the frames.
 constexpr size_t kWholePart = 1024;

@@ -21,6 +21,9 @@
 
 namespace keelson::transport {
 
+// The first bytes of every client of HTTP/2.
+inline constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
 class H2Session final : public Protocol {
  public:
   H2Session(Connection& connection, const Listener::Serves& serves);

@@ -18,7 +18,6 @@
 namespace keelson::transport {
 namespace {
 
-constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr int kReadsPerTurn = 4;
 constexpr unsigned char kTlsHandshakeRecord = 0x16;
 // How long a closed connection waits for the peer to read the last answer.

@@ -16,7 +16,7 @@ namespace keelson::transport {
 namespace {
 
 // More at once are not members of a cluster.
-constexpr size_t kMostWaiting = 256;
+constexpr size_t kMostWaitingChecks = 256;
 
 struct Places {
   bool addresses = false;
@@ -112,7 +112,7 @@ std::optional<std::string> ClientOrigins::check(const X509* certificate, const s
   if (places.addresses && is_for_host(certificate, address)) return "";
   if (places.names.empty()) return "x509: certificate is not valid for " + address;
   const base::Lock lock(mutex_);
-  if (questions_.size() >= kMostWaiting) return "too many pending DNS lookups";
+  if (questions_.size() >= kMostWaitingChecks) return "too many pending DNS lookups";
   questions_.push_back({address, std::move(places.names), std::move(later)});
   if (thread_ == nullptr) thread_ = threads_.start("origins", [this] { run(); });
   changed_.notify_all();

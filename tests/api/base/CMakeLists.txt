@@ -1,1 +1,1 @@
-keelson_test(api_base_test DEPS api_base shim_os)
+keelson_test(api_base_test DEPS api shim_os)

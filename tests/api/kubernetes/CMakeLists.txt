@@ -1,1 +1,1 @@
-keelson_test(api_kubernetes_test DEPS api_kubernetes)
+keelson_test(api_kubernetes_test DEPS api)

@@ -1,1 +1,1 @@
-keelson_test(backends_mysql_test DEPS backends_mysql backends_sql api_base)
+keelson_test(backends_mysql_test DEPS backends_databases backends_sql api)

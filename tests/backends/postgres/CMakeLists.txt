@@ -1,1 +1,1 @@
-keelson_test(backends_postgres_test DEPS backends_postgres api_base)
+keelson_test(backends_postgres_test DEPS backends_databases api)

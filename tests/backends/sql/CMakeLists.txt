@@ -1,1 +1,1 @@
-keelson_test(backends_sql_test DEPS engine_test_support backends_sqlite backends_sql backends_store api_proto_all shim_os)
+keelson_test(backends_sql_test DEPS engine_test_support backends_databases backends_sql backends_store api_proto_all shim_os)

@@ -4,7 +4,7 @@
 
 #include <fstream>
 
-#include "backends/contract/default_bump.h"
+#include "backends/contract/revision_bump.h"
 #include "backends/sql/tables/batch.h"
 #include "backends/sql/tables/server_record.h"
 #include "tests/backends/sql/server_harness.h"

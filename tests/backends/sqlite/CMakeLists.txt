@@ -1,1 +1,1 @@
-keelson_test(backends_sqlite_test DEPS backends_sqlite backends_sql backends_store api_proto_all support_sim_disk shim_os)
+keelson_test(backends_sqlite_test DEPS backends_databases backends_sql backends_store api_proto_all support_sim_disk shim_os)

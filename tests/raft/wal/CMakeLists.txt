@@ -1,1 +1,1 @@
-keelson_test(raft_wal_test DEPS raft_wal support_sim_disk)
+keelson_test(raft_wal_test DEPS raft support_sim_disk)

@@ -1,1 +1,1 @@
-keelson_test(shim_auth_test DEPS shim_auth shim_rpc shim_os backends_store)
+keelson_test(shim_auth_test DEPS shim_services shim_os backends_store)

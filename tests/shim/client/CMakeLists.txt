@@ -1,1 +1,1 @@
-keelson_test(shim_client_test DEPS shim_client transport_testing)
+keelson_test(shim_client_test DEPS shim_cluster transport_testing)

@@ -1,1 +1,1 @@
-keelson_test(shim_concurrency_test DEPS shim_concurrency shim_os backends_store backends_memory)
+keelson_test(shim_concurrency_test DEPS shim_services shim_os backends_store)

@@ -1,1 +1,1 @@
-keelson_test(shim_discovery_test DEPS shim_discovery shim_os)
+keelson_test(shim_discovery_test DEPS shim_cluster shim_os)

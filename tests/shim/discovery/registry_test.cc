@@ -8,7 +8,7 @@
 #include <mutex>
 #include <thread>
 
-#include "tests/backends/transfer/migrate/live/fake_channel.h"
+#include "tests/cli/migrate/live/fake_channel.h"
 #include "tests/support/quiet_logger.h"
 
 namespace keelson::discovery {

@@ -1,1 +1,1 @@
-keelson_test(gateway_test DEPS shim_gateway transport_testing)
+keelson_test(gateway_test DEPS shim_services transport_testing)

@@ -1,1 +1,1 @@
-keelson_test(http_test DEPS shim_http)
+keelson_test(http_test DEPS shim_services)

@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "backends/transfer/migrate/live/etcd_client.h"
+#include "cli/migrate/live/etcd_client.h"
 #include "shim/client/etcd_channel.h"
 #include "tests/shim/main/child.h"
 #include "tests/support/status.h"

@@ -1,1 +1,1 @@
-keelson_test(shim_quota_test DEPS shim_quota)
+keelson_test(shim_quota_test DEPS shim_diagnostics)

@@ -1,1 +1,1 @@
-keelson_test(shim_rpc_watch_test DEPS shim_rpc shim_watch shim_transport shim_os api_proto_all)
+keelson_test(shim_rpc_watch_test DEPS shim_services shim_watch shim_transport shim_os api_proto_all)

@@ -1,1 +1,1 @@
-keelson_test(shim_scheduler_test DEPS shim_scheduler shim_os)
+keelson_test(shim_scheduler_test DEPS shim_services shim_os)

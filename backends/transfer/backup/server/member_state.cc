@@ -8,8 +8,8 @@
 #include "api/base/read_small_file.h"
 #include "api/base/replace_file.h"
 #include "api/base/status.h"
-#include "backends/contract/default_bump.h"
 #include "backends/contract/formats/backup_state_file.h"
+#include "backends/contract/revision_bump.h"
 
 namespace keelson::backup {
 

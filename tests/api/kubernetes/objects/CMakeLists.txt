@@ -1,1 +1,1 @@
-keelson_test(api_kubernetes_objects_test DEPS api_kubernetes_objects)
+keelson_test(api_kubernetes_objects_test DEPS shim_console)

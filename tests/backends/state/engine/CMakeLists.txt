@@ -20,9 +20,7 @@ target_link_libraries(engine_bench PRIVATE engine_test_support)
 # among their undefined symbols.
 find_program(KEELSON_NM nm REQUIRED)
 if(NOT KEELSON_SANITIZE AND NOT KEELSON_COVERAGE)
-  foreach(library backends_engine backends)
-    add_test(NAME ${library}_purity
-             COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/purity_test.py ${KEELSON_NM}
-                     $<TARGET_FILE:${library}> ${CMAKE_CURRENT_SOURCE_DIR}/allowed_symbols.txt)
-  endforeach()
+  add_test(NAME backends_engine_purity
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/purity_test.py ${KEELSON_NM}
+                   $<TARGET_FILE:backends_engine> ${CMAKE_CURRENT_SOURCE_DIR}/allowed_symbols.txt)
 endif()

@@ -1,1 +1,1 @@
-keelson_test(bbolt_test DEPS backends_bbolt)
+keelson_test(bbolt_test DEPS backends_storage)

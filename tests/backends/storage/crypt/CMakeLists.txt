@@ -1,1 +1,1 @@
-keelson_test(backends_crypt_test DEPS backends_crypt support_sim_disk shim_os)
+keelson_test(backends_crypt_test DEPS backends_storage support_sim_disk shim_os)

@@ -1,1 +1,1 @@
-keelson_test(backends_values_test DEPS backends_values engine_test_support support_sim_disk shim_os)
+keelson_test(backends_values_test DEPS backends_storage engine_test_support support_sim_disk shim_os)

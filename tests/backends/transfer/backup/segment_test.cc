@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 
 #include "api/model/key_value.h"
-#include "backends/transfer/backup/restore/restored_rows.h"
 #include "backends/transfer/backup/server/segment_rows.h"
+#include "cli/restore/restored_rows.h"
 #include "tests/backends/transfer/backup/records.h"
 #include "tests/support/status.h"
 

@@ -1,5 +1,5 @@
 // Which timeline a restore takes, and when it asks.
-#include "backends/transfer/backup/restore/timeline_choice.h"
+#include "backends/transfer/backup/reader/timeline_choice.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 add_library(objects_contract OBJECT contract.cc)
 keelson_own_code(objects_contract)
 target_compile_options(objects_contract PRIVATE -O0)
-target_link_libraries(objects_contract PUBLIC backends_objects shim_os GTest::gmock)
+target_link_libraries(objects_contract PUBLIC backends_backup shim_os GTest::gmock)
 
 keelson_test(backends_objects_test DEPS objects_contract support_sim_disk)
 

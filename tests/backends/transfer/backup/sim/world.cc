@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
-#include "backends/transfer/backup/restore/timeline_choice.h"
+#include "backends/transfer/backup/reader/timeline_choice.h"
 #include "tests/backends/transfer/backup/sim/process.h"
 
 namespace keelson::backup::sim {

@@ -1,1 +1,0 @@
-keelson_module(backends FOLDERS formats DEPS api_base api_model LIBS nlohmann_json::nlohmann_json)

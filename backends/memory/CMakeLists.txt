@@ -1,1 +1,0 @@
-keelson_module(backends_memory DEPS api_base backends)

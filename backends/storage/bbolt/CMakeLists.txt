@@ -1,2 +1,0 @@
-keelson_module(backends_bbolt DEPS api_base)
-keelson_busy_in_tests(backends_bbolt)

@@ -1,1 +1,0 @@
-keelson_module(backends_migrate_live DEPS api_base api_model api_proto)

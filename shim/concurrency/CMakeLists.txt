@@ -1,2 +1,0 @@
-keelson_module(shim_concurrency DEPS api_base api_model api_proto shim_rpc shim_transport shim_watch)
-keelson_cold_code(shim_concurrency)

@@ -1,1 +1,0 @@
-keelson_test(backends_migrate_test DEPS engine_test_support backends_migrate support_sim_disk shim_os)

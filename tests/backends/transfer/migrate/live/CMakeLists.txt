@@ -1,1 +1,0 @@
-keelson_test(backends_migrate_live_test DEPS backends_migrate_live shim_os)

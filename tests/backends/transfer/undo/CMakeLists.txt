@@ -1,1 +1,0 @@
-keelson_test(backends_undo_test DEPS backends_undo)

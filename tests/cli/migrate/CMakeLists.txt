@@ -1,0 +1,1 @@
+keelson_test(cli_migrate_test DEPS engine_test_support cli_tools support_sim_disk shim_os)

@@ -1,0 +1,1 @@
+keelson_test(cli_migrate_live_test DEPS cli_tools shim_os)

@@ -1,0 +1,1 @@
+keelson_test(cli_undo_test DEPS cli_tools)
