@@ -15,18 +15,46 @@
 
 namespace keelson::base {
 
+// A function of the facts, or one of their fields, as in `&Facts::is_leader`.
+template <typename Facts>
+class Condition {
+ public:
+  using Function = bool (*)(const Facts&);
+  using Field = bool Facts::*;
+
+  // Always holds.
+  constexpr Condition() = default;
+  constexpr Condition(Function function) : function_(function) {}
+  constexpr Condition(Field field, bool expected = true) : field_(field), expected_(expected) {}
+
+  bool holds(const Facts& facts) const {
+    if (function_ != nullptr) return function_(facts);
+    return field_ == nullptr || facts.*field_ == expected_;
+  }
+
+ private:
+  Function function_ = nullptr;
+  Field field_ = nullptr;
+  bool expected_ = true;
+};
+
+// The condition that a field is false.
+template <typename Facts>
+constexpr Condition<Facts> unless(bool Facts::*field) {
+  return {field, false};
+}
+
 template <typename Facts, typename Outcome>
 struct Case {
-  using Condition = bool (*)(const Facts&);
   static constexpr size_t kMaxConditions = 4;
 
   std::string_view name;
-  std::array<Condition, kMaxConditions> conditions;  // unused places are null
+  std::array<Condition<Facts>, kMaxConditions> conditions;
   Outcome outcome;
 
   bool applies(const Facts& facts) const {
-    return std::ranges::all_of(
-        conditions, [&](Condition condition) { return condition == nullptr || condition(facts); });
+    return std::ranges::all_of(conditions,
+                               [&](const Condition<Facts>& each) { return each.holds(facts); });
   }
 };
 

@@ -65,14 +65,6 @@ bool served_sql_since(const StartFacts& facts) {
   return !facts.served_last.backend.empty();
 }
 
-bool beside_native_writes(const StartFacts& facts) {
-  return facts.has_native_writes;
-}
-
-bool beside_sqlite_file(const StartFacts& facts) {
-  return facts.has_sqlite_file;
-}
-
 bool beside_kine_table(const StartFacts& facts) {
   return facts.database.has_kine_table;
 }
@@ -271,11 +263,11 @@ constexpr base::Case<StartFacts, Outcome> kStartRule[] = {
     // The command and the server were given different schemas.
     {"copy in another schema", {would_create, copy_in_other_schema}, unserved_schema},
     // The backend was changed without a migration.
-    {"beside an SQLite store", {would_create, beside_sqlite_file}, sqlite_store_beside},
+    {"beside an SQLite store", {would_create, &StartFacts::has_sqlite_file}, sqlite_store_beside},
     // A volume is not mounted, or the settings have changed or are missing.
     {"store is missing", {would_create, remembers_sql_store}, store_is_missing},
     // The backend was changed without a migration, or kine was replaced without one.
-    {"beside a native store", {would_create, beside_native_writes}, native_store_beside},
+    {"beside a native store", {would_create, &StartFacts::has_native_writes}, native_store_beside},
     {"beside kine's table", {would_create, beside_kine_table}, kine_table_beside},
 
     // There is a store, but it is not the right or the newest one.

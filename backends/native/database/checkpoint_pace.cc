@@ -13,20 +13,8 @@ constexpr int64_t kMaxDoublings = 6;
 constexpr uint64_t kFirstPiecesPerSlack = 192;  // 128 KiB with the default slack
 constexpr uint64_t kMaxPacedBytes = uint64_t{32} << 20;
 
-bool is_not_serving(const PaceFacts& facts) {
-  return !facts.serving;
-}
-bool store_waits(const PaceFacts& facts) {
-  return facts.store_waits;
-}
-bool is_replacing(const PaceFacts& facts) {
-  return facts.replacing;
-}
 bool disk_is_tight(const PaceFacts& facts) {
   return facts.disk >= DiskLevel::kTight;
-}
-bool load_is_heavy(const PaceFacts& facts) {
-  return facts.heavy_load;
 }
 bool is_large(const PaceFacts& facts) {
   return facts.unsaved_bytes > kMaxPacedBytes;
@@ -39,15 +27,15 @@ enum class Speed : uint8_t { kFull, kInPieces };
 
 constexpr base::Case<PaceFacts, Speed> kPaceCases[] = {
     // The WAL has no syncs to protect, and an operator waits.
-    {"not serving", {is_not_serving}, Speed::kFull},
+    {"not serving", {base::unless(&PaceFacts::serving)}, Speed::kFull},
     // Writes wait for the memory that the checkpoint frees.
-    {"store waits", {store_waits}, Speed::kFull},
+    {"store waits", {&PaceFacts::store_waits}, Speed::kFull},
     // The replacement takes turns with checkpoints, and a client may wait for it.
-    {"replacing", {is_replacing}, Speed::kFull},
+    {"replacing", {&PaceFacts::replacing}, Speed::kFull},
     // Only a checkpoint lets the WAL give up its segments.
     {"tight disk", {disk_is_tight}, Speed::kFull},
     // Under such a load, small pieces would cost more CPU time than they save in latency.
-    {"heavy load", {load_is_heavy}, Speed::kFull},
+    {"heavy load", {&PaceFacts::heavy_load}, Speed::kFull},
     // Likewise for a large backlog, however slowly it has built up.
     {"large", {is_large}, Speed::kFull},
     // The pieces have grown to the size at which any file is synced.

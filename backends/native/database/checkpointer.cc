@@ -331,8 +331,10 @@ StepResult Checkpointer::reclaim(Task task) {
   // Nobody needs to hear that reclaiming has to wait for a reader, unless a client waits for it.
   const bool is_worth_a_warning = client_waits ? !result.error.ok() : result.failed();
   if (is_worth_a_warning) {
-    KEELSON_LOG(parts_.system.logger, kWarn, "failed to reclaim space in the database file",
-                {"error", base::error_text(result.error)});
+    KEELSON_LOG(
+        parts_.system.logger, kWarn, "failed to reclaim space in the database file",
+        {"error", base::error_text(result.error)},
+        {"advice", "stop any program that has the file open, or make room for a copy of it"});
   }
   if (result.outcome == Outcome::kNoRoom) take_room_from_wal();
   return result;
@@ -358,7 +360,8 @@ void Checkpointer::on_saved(base::MonotonicTime started, wal::SnapshotRecord* re
 // `needed`: checkpoints do not go on without it.
 void Checkpointer::on_failed(const StepResult& result, bool needed) {
   KEELSON_LOG(parts_.system.logger, kError, "failed to save a checkpoint",
-              {"error", base::error_text(result.error)});
+              {"error", base::error_text(result.error)},
+              {"advice", "if the disk is full, free space, but delete nothing under member/"});
   if (!needed) return;
   parts_.database.set_failing(true);
   if (result.outcome == Outcome::kNoRoom) take_room_from_wal();

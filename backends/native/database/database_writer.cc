@@ -76,7 +76,8 @@ bool DatabaseWriter::is_overwritten(Database& database) {
   }
   KEELSON_LOG(parts_.system.logger, kWarn,
               "the database file was truncated or overwritten; writing it again",
-              {"path", parts_.directory.database()});
+              {"path", parts_.directory.database()},
+              {"advice", "stop the program that changes the file"});
   file.set_contents(std::nullopt);
   return true;
 }
@@ -104,7 +105,8 @@ void DatabaseWriter::warn_of_torn_copies() {
               "the disk is short of space, so the database file is changed although another "
               "process may be reading it; a copy that is made now may be torn, which keelson "
               "detects but etcdutl does not",
-              {"path", parts_.directory.database()});
+              {"path", parts_.directory.database()},
+              {"advice", "free space, and back up with `etcdctl snapshot save`"});
 }
 
 absl::Status DatabaseWriter::prepare_record(const backends::CheckpointSource& source,
@@ -128,7 +130,8 @@ StepResult DatabaseWriter::check_failure(const PacedFile& paced, StepResult resu
       result.error.message(), {{parts_.directory.temp_database(), parts_.directory.database()}});
   if (paced.sync_failed()) {
     sync_failed_ = true;
-    parts_.fatal("cannot sync the database file: " + text);
+    parts_.fatal("cannot sync the database file: " + text +
+                 "; check the free space and the kernel log, then restart");
   }
   return {result.outcome, {result.error.code(), text}};
 }
@@ -195,7 +198,8 @@ StepResult DatabaseWriter::end_append(const Append& append, StepResult result,
     if (!has_name(file)) {
       KEELSON_LOG(parts_.system.logger, kWarn,
                   "the database file was removed or replaced; writing it again",
-                  {"path", parts_.directory.database()});
+                  {"path", parts_.directory.database()},
+                  {"advice", "stop the program that changes the file"});
       file.set_contents(std::nullopt);
       return {Outcome::kNeedsRewrite};
     }
@@ -347,7 +351,7 @@ void DatabaseWriter::scrub() {
     if (std::exchange(damaged_generation_, generation) != generation) {
       KEELSON_LOG(parts_.system.logger, kError, "the database file is corrupt; writing it again",
                   {"path", parts_.directory.database()},
-                  {"error", base::error_text(intact.status())});
+                  {"error", base::error_text(intact.status())}, {"advice", "check the disk"});
     }
     verifying_ = false;
   } else if (*intact) {

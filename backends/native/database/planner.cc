@@ -37,15 +37,6 @@ bool record_is_due(const PlanFacts& now) {
 bool checkpoint_is_due(const PlanFacts& now) {
   return now.due == CheckpointSchedule::Due::kSave;
 }
-bool reclaiming_waits(const PlanFacts& now) {
-  return now.save_first;
-}
-bool is_copying(const PlanFacts& now) {
-  return now.copying;
-}
-bool is_in_place(const PlanFacts& now) {
-  return now.in_place;
-}
 bool keeps_file(const PlanFacts& now) {
   return !now.copying && !now.in_place;
 }
@@ -58,19 +49,6 @@ bool needs_new_file(const PlanFacts& now) {
 bool wants_new_file(const PlanFacts& now) {
   return now.reasons.waste || now.reasons.damage;
 }
-bool may_try_needed_rewrite(const PlanFacts& now) {
-  return now.may_try_needed_rewrite;
-}
-bool may_try_optional_rewrite(const PlanFacts& now) {
-  return now.may_try_optional_rewrite;
-}
-bool may_verify(const PlanFacts& now) {
-  return now.may_verify;
-}
-bool may_reclaim(const PlanFacts& now) {
-  return now.may_reclaim;
-}
-
 // One table for each stage. If no case applies, the stage has no step in this round.
 using PlanCase = base::Case<PlanFacts, Planner::Task>;
 
@@ -80,33 +58,39 @@ constexpr PlanCase kSaveCases[] = {
     // The record lets the WAL give up its older segments.
     {"record due", {record_is_due}, Planner::Task::kSaveAndRecord},
     // A defragmentation frees the WAL's segments too, with or without a copy.
-    {"defragmentation waits", {reclaiming_waits, is_in_place}, Planner::Task::kSaveAndRecord},
+    {"defragmentation waits",
+     {&PlanFacts::save_first, &PlanFacts::in_place},
+     Planner::Task::kSaveAndRecord},
     // The file is too old, or the store needs to evict values.
     {"checkpoint due", {checkpoint_is_due}, Planner::Task::kSave},
     // Only rows that the file has can be moved or removed.
-    {"reclaiming waits", {reclaiming_waits}, Planner::Task::kSave},
+    {"reclaiming waits", {&PlanFacts::save_first}, Planner::Task::kSave},
 };
 
 constexpr PlanCase kReplaceCases[] = {
     // What has begun goes on in every round.
-    {"copying", {is_copying}, Planner::Task::kRewrite},
-    {"in place", {is_in_place}, Planner::Task::kDefragmentInPlace},
+    {"copying", {&PlanFacts::copying}, Planner::Task::kRewrite},
+    {"in place", {&PlanFacts::in_place}, Planner::Task::kDefragmentInPlace},
     // The operator may have removed the cause of the last failure, so there is no delay.
     {"client asks", {client_asks}, Planner::Task::kRewrite},
     // Checkpoints or a re-encryption cannot go on without it.
-    {"new file needed", {needs_new_file, may_try_needed_rewrite}, Planner::Task::kRewrite},
+    {"new file needed",
+     {needs_new_file, &PlanFacts::may_try_needed_rewrite},
+     Planner::Task::kRewrite},
     // It returns space or replaces damaged pages, while the old file still serves.
-    {"new file wanted", {wants_new_file, may_try_optional_rewrite}, Planner::Task::kRewrite},
+    {"new file wanted",
+     {wants_new_file, &PlanFacts::may_try_optional_rewrite},
+     Planner::Task::kRewrite},
 };
 
 constexpr PlanCase kVerifyCases[] = {
     // A file that is being replaced is not worth the reads.
-    {"verification due", {may_verify, keeps_file}, Planner::Task::kVerify},
+    {"verification due", {&PlanFacts::may_verify, keeps_file}, Planner::Task::kVerify},
 };
 
 constexpr PlanCase kReclaimingCases[] = {
     // Nor is it worth the writes.
-    {"reclaiming due", {may_reclaim, keeps_file}, Planner::Task::kReclaim},
+    {"reclaiming due", {&PlanFacts::may_reclaim, keeps_file}, Planner::Task::kReclaim},
 };
 
 const PlanCase* find_plan_case(Planner::Stage stage, const PlanFacts& facts) {

@@ -19,18 +19,6 @@ struct ReclaimSituation {
   std::optional<ReclaimAction> planned;  // next
 };
 
-bool is_shared(const ReclaimSituation& now) {
-  return now.shared;
-}
-bool is_worth_copying(const ReclaimSituation& now) {
-  return now.worth_a_copy;
-}
-bool pass_is_under_way(const ReclaimSituation& now) {
-  return now.pass_under_way;
-}
-bool lacks_checkpoint(const ReclaimSituation& now) {
-  return now.needs_checkpoint;
-}
 bool anything_is_planned(const ReclaimSituation& now) {
   return now.planned.has_value();
 }
@@ -41,17 +29,19 @@ bool is_planned(const ReclaimSituation& now) {
 
 constexpr base::Case<ReclaimSituation, ReclaimAction> kReclaimCases[] = {
     // A new file leaves the reader its old one.
-    {"shared and wasteful", {is_shared, is_worth_copying}, ReclaimAction::kRewrite},
+    {"shared and wasteful",
+     {&ReclaimSituation::shared, &ReclaimSituation::worth_a_copy},
+     ReclaimAction::kRewrite},
     // Reusing pages could tear the reader's copy.
-    {"shared", {is_shared}, ReclaimAction::kBlocked},
+    {"shared", {&ReclaimSituation::shared}, ReclaimAction::kBlocked},
     // Rows leave the file in the order of one pass, or etcd would miscount versions.
-    {"pass under way", {pass_is_under_way}, ReclaimAction::kContinuePass},
+    {"pass under way", {&ReclaimSituation::pass_under_way}, ReclaimAction::kContinuePass},
     // The schedule or a client has asked for these.
     {"removal planned", {is_planned<ReclaimAction::kBeginRemoval>}, ReclaimAction::kBeginRemoval},
     {"shrink planned", {is_planned<ReclaimAction::kBeginShrink>}, ReclaimAction::kBeginShrink},
     // The small buckets may lie at the end of the file, and only a checkpoint moves them.
     {"small buckets not moved",
-     {anything_is_planned, lacks_checkpoint},
+     {anything_is_planned, &ReclaimSituation::needs_checkpoint},
      ReclaimAction::kCheckpoint},
     // A shrink has emptied the end of the file.
     {"truncation planned", {is_planned<ReclaimAction::kTruncate>}, ReclaimAction::kTruncate},

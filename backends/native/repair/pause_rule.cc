@@ -12,14 +12,8 @@ constexpr int kTimeForOthers = 3;
 // A transfer that fails holds up proposals for one election timeout.
 constexpr int kTransferInterval = 10;
 
-bool was_never_needed(const PauseFacts& facts) {
-  return !facts.was_needed;
-}
 bool no_election_is_overdue(const PauseFacts& facts) {
   return facts.without_leader < kTimeForOthers * facts.election_timeout;
-}
-bool has_successor(const PauseFacts& facts) {
-  return facts.has_successor;
 }
 bool no_transfer_is_recent(const PauseFacts& facts) {
   if (!facts.since_transfer) return true;
@@ -28,9 +22,13 @@ bool no_transfer_is_recent(const PauseFacts& facts) {
 
 constexpr base::Case<PauseFacts, PauseAction> kPauseCases[] = {
     // The usual case: a healthy member leads, or is about to.
-    {"others lead", {was_never_needed, no_election_is_overdue}, PauseAction::kAbstain},
+    {"others lead",
+     {base::unless(&PauseFacts::was_needed), no_election_is_overdue},
+     PauseAction::kAbstain},
     // It can be elected now, and serves leases.
-    {"voter has caught up", {has_successor, no_transfer_is_recent}, PauseAction::kTransfer},
+    {"voter has caught up",
+     {&PauseFacts::has_successor, no_transfer_is_recent},
+     PauseAction::kTransfer},
     // This lasts until the damage is repaired, or each further pause would cost the leader again.
     {"needed", {base::otherwise}, PauseAction::kMayLead},
 };

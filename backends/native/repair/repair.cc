@@ -253,7 +253,8 @@ absl::Status Repair::catch_up(Index applied) {
 void Repair::pause() {
   KEELSON_LOG(parts_.system.logger, kWarn,
               "the database file is damaged; this member serves no clients until it is repaired",
-              {"peer-id", base::hex_id(parts_.fetch.source().value())});
+              {"peer-id", base::hex_id(parts_.fetch.source().value())},
+              {"advice", "check the disk"});
   withheld_.emplace(wal::EntryReader(parts_.system.files, parts_.directory.log(), {}),
                     parts_.encryption, parts_.members, parts_.node.raft().applied_index());
   paused_ = true;

@@ -32,14 +32,6 @@ bool all_archived(const StepSituation& step) {
   return !step.request.has_changes;
 }
 
-bool held_up(const StepSituation& step) {
-  return step.held_up;
-}
-
-bool has_buffered_changes(const StepSituation& step) {
-  return step.has_buffered_changes;
-}
-
 bool holds_timeline(const StepSituation& step) {
   return std::holds_alternative<Writing>(step.memory.state);
 }
@@ -57,10 +49,10 @@ constexpr base::Case<StepSituation, StepEnd> kEndCases[] = {
     // A later step finds or starts one.
     {"running without a timeline", {keeps_running}, StepEnd::kNothing},
     // The caller repeats the step.
-    {"stop held up by a claim", {held_up}, StepEnd::kNothing},
+    {"stop held up by a claim", {&StepSituation::held_up}, StepEnd::kNothing},
     // The operator must learn that the backup lacks the last changes.
     {"stop without a timeline",
-     {without_timeline, has_buffered_changes},
+     {without_timeline, &StepSituation::has_buffered_changes},
      StepEnd::kReportUnarchived},
     // The next writer then need not wait for the head to stand still.
     {"writer stops", {holds_timeline}, StepEnd::kRelease},
