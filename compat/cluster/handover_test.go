@@ -50,7 +50,7 @@ func (f *fleet) servePast(delay time.Duration, leader *member) {
 
 func TestALeaderWithAStalledDiskHandsOver(t *testing.T) {
 	t.Parallel()
-	for name, kinds := range map[string][]harness.Kind{"to Keelson": onlyKeelson, "to etcd": oneKeelson} {
+	for name, kinds := range map[string][]harness.Kind{"among Keelson": onlyKeelson, "beside etcd": {harness.Native, harness.Native, harness.Etcd}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f, stalled := newSteadyFleet(t, kinds)
@@ -73,7 +73,6 @@ func TestAStalledLeaderThatBlocksTheOthersHandsOver(t *testing.T) {
 		fault func(*fleet)
 	}{
 		"link to Keelson": {onlyKeelson, breakLink},
-		"link to etcd":    {oneKeelson, breakLink},
 		"removal": {slices.Repeat([]harness.Kind{harness.Native}, 4), func(f *fleet) {
 			removed := f.members[3]
 			harness.MustValue(f.members[1].client.MemberRemove(f.t.Context(), removed.id))(f.t)
@@ -116,6 +115,21 @@ func TestALeaderWithASlowDiskStays(t *testing.T) {
 			return f.metric(leader, unsyncedEntries) > 1
 		})
 	})
+}
+
+// etcd runs no trial elections, so the operator moves the leadership.
+func TestAStalledLeaderAmongEtcdServesUntilItIsMoved(t *testing.T) {
+	t.Parallel()
+	f, stalled := newSteadyFleet(t, oneKeelson)
+	f.keepsLeading(stalled, func() {
+		f.delaySyncs(stall, stalled)
+		f.servePast(diskHandoverDelay, stalled)
+		f.awaitProbe(stalled, "/readyz", http.StatusServiceUnavailable)
+	})
+	f.lead(f.members[1])
+	f.serve(f.members[1:]...)
+	f.heal(stalled)
+	f.sameHash()
 }
 
 func TestALeaderStaysWhenAFollowerIsDown(t *testing.T) {

@@ -21,7 +21,7 @@ std::string divergence_error(Index index) {
          " conflicts with the leader's log: the members' histories have diverged, because members "
          "were set back to older copies or restored separately. This member has writes that the "
          "leader lacks: keep its data directory, and see \"Volume snapshots and stale copies\" in "
-         "disk_failures.md";
+         "recovery.md";
 }
 
 // Whether a leader that has an entry at `position` lacks one that is committed here. That cannot

@@ -198,7 +198,6 @@ void Node::send(std::vector<core::Message> messages) {
   std::erase_if(messages, [](const core::Message& message) {
     return message.type == core::MessageType::kNone;
   });
-  if (leader_mode() == LeaderMode::kSilent) return;  // to Raft, the network has lost them
   if (deps_.network != nullptr && !messages.empty()) deps_.network->send(std::move(messages));
 }
 
@@ -239,7 +238,6 @@ void Node::notify_failed_proposals() {
 // Lease renewals are such reads, and only a store that is told that it leads lets leases expire.
 bool Node::serves_reads() const {
   KEELSON_CHECK(leads(), "only a leader confirms reads");
-  if (leader_mode() == LeaderMode::kSilent) return false;
   // Its own first entry follows all that earlier leaders have committed.
   const bool has_delivered_own_entry = raft_.log().term(raft_.applied_index()) == raft_.term();
   if (!has_delivered_own_entry) return false;

@@ -55,7 +55,7 @@ class Application {
   virtual bool is_awaited(ProposalId proposal) = 0;
   // `leader` is 0 while unknown. This member is reported as leader only while it can serve reads:
   // after all entries of earlier terms have been delivered, not while committed ones are held up
-  // for long, and not while it is silent.
+  // for long.
   virtual void on_leadership(MemberId leader, Term term) = 0;
   // The applied index: a snapshot can replace the entries up to it.
   virtual Index applied() = 0;
@@ -94,13 +94,6 @@ struct NodeDependencies {
 
 enum class TransferResult : uint8_t { kDone, kNotLeader, kNotVoter, kTimeout };
 
-// How a leader behaves. It returns to kServing when it stops leading.
-enum class LeaderMode : uint8_t {
-  kServing,
-  kDraining,  // proposals wait, so that a successor can catch up
-  kSilent,    // it also stops ticks, heartbeats and appends, so that its followers campaign
-};
-
 // Use from one thread at a time.
 class Node {
  public:
@@ -121,7 +114,9 @@ class Node {
   // Starts an election now.
   void campaign() { raft_.campaign(); }
   void transfer_leadership(MemberId to, base::Done<TransferResult> done);
-  void set_leader_mode(LeaderMode mode);  // no effect on a member that does not lead
+  // While a leader drains, proposals wait, so that a successor can catch up. That ends with its
+  // term.
+  void set_draining(bool draining);
   // See Network::ask_for_trial().
   void run_trial(Term term, base::Done<absl::Status> done);
   void step_down() { raft_.step_down(); }
@@ -162,7 +157,6 @@ class Node {
 
   // --- node_inputs.cc ---
   bool is_sole_voter() const;
-  LeaderMode leader_mode() const;
   MemberFacts member_facts() const;
   void receive(core::Message& message);
   void propose_all(std::vector<Proposal>& proposals);
@@ -203,8 +197,7 @@ class Node {
   core::HardState state_;  // the latest from Raft's output
   core::Raft raft_;
   bool stopped_ = false;
-  LeaderMode leader_mode_ = LeaderMode::kServing;
-  Term leader_mode_term_;  // the mode holds only while this member leads in that term
+  std::optional<Term> drains_in_;
 
   base::MonotonicTime now_;  // as of the start of process()
   base::MonotonicTime last_tick_;

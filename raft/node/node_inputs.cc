@@ -28,10 +28,6 @@ bool Node::is_sole_voter() const {
   return raft_.members().sole_voter(raft_.config().self);
 }
 
-LeaderMode Node::leader_mode() const {
-  return leads() && raft_.term() == leader_mode_term_ ? leader_mode_ : LeaderMode::kServing;
-}
-
 MemberFacts Node::member_facts() const {
   const Index last = raft_.log().last().index;
   MemberFacts facts;
@@ -39,7 +35,8 @@ MemberFacts Node::member_facts() const {
   facts.term = raft_.term();
   facts.leads = leads();
   facts.sole_voter = is_sole_voter();
-  facts.accepts_proposals = raft_.accepts_proposals() && leader_mode() == LeaderMode::kServing;
+  const bool drains = leads() && drains_in_ == raft_.term();
+  facts.accepts_proposals = raft_.accepts_proposals() && !drains;
   facts.has_unsaved = raft_.saved_index() < last;
   facts.has_uncommitted = raft_.commit() < last;
   facts.has_unapplied = raft_.applied_index() < raft_.commit();
@@ -192,8 +189,6 @@ void Node::run_due_tick() {
 void Node::tick() {
   admission_.recheck_full_disk(now_);
   if (is_only_member()) return;
-  // A silent leader gets no responses, and must not take that for the loss of its quorum.
-  if (leader_mode() == LeaderMode::kSilent) return;
   if (!admission_.admit_tick(member_facts())) return;
   raft_.tick();
   if (advance_pending_) advance_initial_ticks();
@@ -222,9 +217,9 @@ void Node::no_space_for_snapshot() {
   admission_.mark_disk_full_until(now_ + 10 * options_.election_timeout());
 }
 
-void Node::set_leader_mode(LeaderMode mode) {
-  leader_mode_ = leads() ? mode : LeaderMode::kServing;
-  leader_mode_term_ = raft_.term();
+void Node::set_draining(bool draining) {
+  drains_in_.reset();
+  if (draining && leads()) drains_in_ = raft_.term();
 }
 
 void Node::transfer_leadership(MemberId to, base::Done<TransferResult> done) {

@@ -116,7 +116,8 @@ void PeerState::deactivate(std::string_view action, std::string_view reason) {
       context.logger, kWarn,
       was_active ? "peer became inactive (message send to peer failed)" : "peer is unreachable",
       {"peer-id", base::hex_id(id.value())},
-      {"error", "failed to " + std::string(action) + " (" + std::string(reason) + ")"});
+      {"error", "failed to " + std::string(action) + " (" + std::string(reason) + ")"},
+      {"advice", "unless the peer is restarting, check its log, its peer URL and peer TLS"});
 }
 
 std::optional<base::MonotonicTime> PeerState::active_since() const {

@@ -79,10 +79,11 @@ StreamWriter::SendResult StreamWriter::send(const core::Message& message) {
   largest_ = std::min(largest_, queued);
   const bool was_full = std::exchange(full_, queued - largest_ >= kMaxQueuedStreamBytes);
   if (full_ && !was_full)
-    KEELSON_LOG(peer_->context.logger, kWarn,
-                "dropped internal Raft message since sending buffer is full",
-                {"remote-peer-id", base::hex_id(peer_->id.value())},
-                {"remote-peer-name", stream_name(kind_)});
+    KEELSON_LOG(
+        peer_->context.logger, kWarn, "dropped internal Raft message since sending buffer is full",
+        {"remote-peer-id", base::hex_id(peer_->id.value())},
+        {"remote-peer-name", stream_name(kind_)},
+        {"advice", "Raft retries; if this persists, check the bandwidth and the peer's disk"});
   if (full_) return SendResult::kFull;
   Chunks chunks;
   frames_->add(message, chunks);

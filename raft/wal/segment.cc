@@ -47,7 +47,8 @@ absl::Status pick_segments(const std::vector<std::string>& names, Index from,
     if (i == 0) continue;
     if (all[i].sequence != all[i - 1].sequence + 1) {
       return absl::DataLossError("a segment of the write-ahead log is missing between " +
-                                 all[i - 1].text() + " and " + all[i].text());
+                                 all[i - 1].text() + " and " + all[i].text() +
+                                 ": put it back, or replace or restore the member");
     }
   }
   // A first index fails to rise when a leader has replaced uncommitted entries, but also in a copy

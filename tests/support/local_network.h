@@ -38,7 +38,7 @@ class LocalNetwork {
   }
   // Likewise for the link between two members.
   void cut_link(MemberId a, MemberId b) { cut_links_.insert(std::minmax(a, b)); }
-  // It runs no trial elections, as etcd and earlier releases.
+  // It runs no trial elections, like etcd.
   void make_older(MemberId member) { older_.insert(member); }
   // Everything that lies there now, in its order. False: that was nothing.
   bool deliver() {

@@ -20,15 +20,9 @@ HandoverRule make_handover_rule(const HandoverParts& parts) {
   return {election_ticks, std::max(request_ticks, 2 * election_ticks)};
 }
 
-node::LeaderMode leader_mode_for(HandoverAction action) {
-  if (action == HandoverAction::kTransfer) return node::LeaderMode::kDraining;
-  if (action == HandoverAction::kBeSilent) return node::LeaderMode::kSilent;
-  return node::LeaderMode::kServing;
-}
-
 TrialResult trial_result_of(const absl::Status& outcome, bool quick) {
-  if (outcome.ok()) return quick ? TrialResult::kWon : TrialResult::kWonSlowly;
-  return absl::IsUnimplemented(outcome) ? TrialResult::kUnsupported : TrialResult::kLost;
+  if (!outcome.ok()) return TrialResult::kLost;
+  return quick ? TrialResult::kWon : TrialResult::kWonSlowly;
 }
 
 }  // namespace
@@ -59,23 +53,20 @@ LeaderFacts Handover::take_facts() {
                     .last = raft.log().last().index,
                     .saving_since = parts_.queue.busy_since(),
                     .clients_wait = parts_.node.clients_wait_for_disk(),
-                    .better_connected = better_connected_,
-                    .quorum = raft.members().quorum(),
-                    .pre_vote = raft.config().pre_vote};
+                    .better_connected = better_connected_};
   for (const MemberId id : raft.members().voters()) {
     if (id == raft.config().self) continue;
     const core::Progress* peer = raft.progress(id);
     KEELSON_CHECK(peer != nullptr, "a leader tracks every other voter");
-    facts.voters.push_back({id, peer->match(), is_connected(id),
-                            std::exchange(trials_[id].result, TrialResult::kNone)});
+    facts.voters.push_back(
+        {id, peer->match(), std::exchange(trials_[id].result, TrialResult::kNone)});
   }
   return facts;
 }
 
 void Handover::carry_out(const HandoverDecision& decision) {
   if (decision.begins != HandoverCause::kNone) report(decision);
-  parts_.node.set_leader_mode(leader_mode_for(decision.action));
-  if (decision.test_disks) parts_.node.propose({});
+  parts_.node.set_draining(decision.action == HandoverAction::kTransfer);
   if (decision.action == HandoverAction::kAskForTrials) ask_for_trials();
   // On every tick, because Raft ends a transfer after one election timeout.
   if (decision.action == HandoverAction::kTransfer)
@@ -85,10 +76,9 @@ void Handover::carry_out(const HandoverDecision& decision) {
 void Handover::report(const HandoverDecision& decision) const {
   const bool stalled = decision.begins == HandoverCause::kDiskStalled;
   (stalled ? parts_.metrics.stall_handovers : parts_.metrics.link_handovers).add();
-  const bool has_successor = decision.successor != MemberId();
   KEELSON_LOG(
       parts_.system.logger, kWarn, "handing over the leadership",
-      {"to", has_successor ? base::hex_id(decision.successor.value()) : "whom the others elect"},
+      {"to", base::hex_id(decision.successor.value())},
       {"reason", stalled ? "this member's disk has stalled" : "that member reaches more voters"});
 }
 

@@ -26,15 +26,12 @@ struct HandoverSituation {
   bool link_down = false;
   // The previous handover was too recent. Each one doubles this time.
   bool resting = false;
-  bool had_shortest_rest = false;
   bool has_successor = false;
   bool successor_is_quick = false;
   // A trial was won in the last ten election timeouts, but only slowly.
   bool disks_were_slow = false;
   bool writes_go_on = false;  // none waits for this disk, and one has committed in time
   bool better_connected_is_quick = false;
-  bool older_quorum_possible = false;
-  bool older_quorum_tested = false;
 };
 
 namespace {
@@ -48,55 +45,6 @@ constexpr uint64_t kSlowTrialInterval = 10;
 // For a successor that has all entries: it syncs its own vote before the leader hears of it.
 constexpr uint64_t kTimeToCampaign = 2;
 
-bool no_write_is_overdue(const HandoverSituation& now) {
-  return !now.write_overdue;
-}
-bool is_stalled_alone(const HandoverSituation& now) {
-  return now.stalled_alone;
-}
-bool stalls_clients(const HandoverSituation& now) {
-  return now.stalls_clients;
-}
-bool stops_writes(const HandoverSituation& now) {
-  return now.stops_writes;
-}
-bool is_stalled_either_way(const HandoverSituation& now) {
-  return now.stalled_alone || now.stalls_clients;
-}
-bool no_link_is_down(const HandoverSituation& now) {
-  return !now.link_down;
-}
-bool has_link_down(const HandoverSituation& now) {
-  return now.link_down;
-}
-bool is_resting(const HandoverSituation& now) {
-  return now.resting;
-}
-bool had_shortest_rest(const HandoverSituation& now) {
-  return now.had_shortest_rest;
-}
-bool has_successor(const HandoverSituation& now) {
-  return now.has_successor;
-}
-bool has_quick_successor(const HandoverSituation& now) {
-  return now.successor_is_quick;
-}
-bool disks_were_slow(const HandoverSituation& now) {
-  return now.disks_were_slow;
-}
-bool writes_go_on(const HandoverSituation& now) {
-  return now.writes_go_on;
-}
-bool better_connected_is_quick(const HandoverSituation& now) {
-  return now.better_connected_is_quick;
-}
-bool older_quorum_possible(const HandoverSituation& now) {
-  return now.older_quorum_possible;
-}
-bool older_quorum_tested(const HandoverSituation& now) {
-  return now.older_quorum_tested;
-}
-
 struct HandoverOutcome {
   HandoverAction action;
   HandoverCause cause = HandoverCause::kNone;
@@ -105,29 +53,34 @@ constexpr HandoverOutcome kGoOnServing{HandoverAction::kServe};
 constexpr HandoverOutcome kGatherEvidence{HandoverAction::kAskForTrials};
 constexpr HandoverOutcome kTransferForDisk{HandoverAction::kTransfer, HandoverCause::kDiskStalled};
 constexpr HandoverOutcome kTransferForLink{HandoverAction::kTransfer, HandoverCause::kLinkDown};
-constexpr HandoverOutcome kFallSilent{HandoverAction::kBeSilent, HandoverCause::kDiskStalled};
 
 constexpr base::Case<HandoverSituation, HandoverOutcome> kHandoverCases[] = {
     // A slow disk is no fault: the fastest quorum sets the pace.
-    {"no fault", {no_write_is_overdue, no_link_is_down}, kGoOnServing},
+    {"no fault",
+     {base::unless(&HandoverSituation::write_overdue), base::unless(&HandoverSituation::link_down)},
+     kGoOnServing},
     // This restores writes, so it does not wait for the end of a rest.
-    {"clients wait", {stalls_clients, has_quick_successor}, kTransferForDisk},
+    {"clients wait",
+     {&HandoverSituation::stalls_clients, &HandoverSituation::successor_is_quick},
+     kTransferForDisk},
     // An election among slow disks stops reads for several syncs. Only lost writes are worth that.
-    {"writes have stopped", {stops_writes, has_successor}, kTransferForDisk},
-    // This probably restores writes. But it pauses reads if it fails, so there is a rest.
-    {"older voters, clients wait",
-     {stalls_clients, older_quorum_tested, had_shortest_rest},
-     kFallSilent},
+    {"writes have stopped",
+     {&HandoverSituation::stops_writes, &HandoverSituation::has_successor},
+     kTransferForDisk},
     // No handover is due, and the syncs of further trials would delay the clients' writes.
-    {"slow disks", {disks_were_slow, writes_go_on}, kGoOnServing},
+    {"slow disks",
+     {&HandoverSituation::disks_were_slow, &HandoverSituation::writes_go_on},
+     kGoOnServing},
     // Every handover interrupts the service for a moment, and faults may come and go.
-    {"resting", {is_resting}, kGatherEvidence},
+    {"resting", {&HandoverSituation::resting}, kGatherEvidence},
     // Writes still succeed, but they would stop once the unsaved entries reach their limit.
-    {"disk stalled", {is_stalled_alone, has_quick_successor}, kTransferForDisk},
+    {"disk stalled",
+     {&HandoverSituation::stalled_alone, &HandoverSituation::successor_is_quick},
+     kTransferForDisk},
     // The clients of the voter behind the broken link are served again.
-    {"link down", {has_link_down, better_connected_is_quick}, kTransferForLink},
-    // Their own pre-vote is the only evidence that these voters can give.
-    {"older voters", {is_stalled_either_way, older_quorum_possible}, kFallSilent},
+    {"link down",
+     {&HandoverSituation::link_down, &HandoverSituation::better_connected_is_quick},
+     kTransferForLink},
     // The fault may be short, or nobody else could be elected.
     {"no evidence", {base::otherwise}, kGatherEvidence},
 };
@@ -148,19 +101,15 @@ HandoverRule::HandoverRule(uint64_t election_ticks, uint64_t request_ticks)
 void HandoverRule::tick_as_follower() {
   ++now_;
   evidence_.reset();
-  phase_ = Watching();
+  transfer_.reset();
 }
 
 HandoverDecision HandoverRule::tick(const LeaderFacts& facts) {
   ++now_;
   observe(facts);
   if (const std::optional<HandoverDecision> under_way = continue_handover(facts)) return *under_way;
-  HandoverDecision decision = decide(facts);
-  if (decision.begins != HandoverCause::kNone) {
-    begin_handover(decision);
-  } else {
-    decision.test_disks = take_test_entry(facts);
-  }
+  const HandoverDecision decision = decide(facts);
+  if (decision.begins != HandoverCause::kNone) begin_handover(decision);
   return decision;
 }
 
@@ -171,7 +120,7 @@ void HandoverRule::observe(const LeaderFacts& facts) {
     evidence_ = Evidence();
     evidence_->term = facts.term;
     evidence_->caught_up_at = now_;
-    phase_ = Watching();
+    transfer_.reset();
   }
   Evidence& evidence = *evidence_;
   KEELSON_CHECK(facts.commit >= evidence.commit, "a leader's commit index never decreases");
@@ -191,7 +140,8 @@ void HandoverRule::observe(const LeaderFacts& facts) {
   }
 
   observe_voters(facts);
-  if (write_is_overdue()) observe_overdue_write(facts);
+  const bool others_are_ahead = write_is_overdue() && successor() != MemberId();
+  if (others_are_ahead && !evidence.write->others_ahead_at) evidence.write->others_ahead_at = now_;
 }
 
 void HandoverRule::observe_voters(const LeaderFacts& facts) {
@@ -205,22 +155,6 @@ void HandoverRule::observe_voters(const LeaderFacts& facts) {
     voter.won_at.reset();
     if (voter.won_quickly || seen.trial == TrialResult::kWonSlowly) voter.won_at = now_;
   }
-}
-
-void HandoverRule::observe_overdue_write(const LeaderFacts& facts) {
-  Write& write = *evidence_->write;
-  if (!write.older_voters) write.older_voters.emplace(election_ticks_);
-  write.older_voters->tick(facts);
-  const bool others_are_ahead = successor() != MemberId() || older_quorum() != OlderQuorum::kNone;
-  if (others_are_ahead && !write.others_ahead_at) write.others_ahead_at = now_;
-}
-
-bool HandoverRule::take_test_entry(const LeaderFacts& facts) {
-  if (!write_is_overdue()) return false;
-  // On a disk that is only slow, each such entry would be the next overdue write.
-  const bool writes_wait = facts.clients_wait || facts.commit < facts.last;
-  if (!writes_wait && write_ticks() < request_ticks_) return false;
-  return evidence_->write->older_voters->take_missing_entry();
 }
 
 uint64_t HandoverRule::write_ticks() const {
@@ -267,11 +201,6 @@ MemberId HandoverRule::successor() const {
   return std::get<MemberId>(best);
 }
 
-OlderQuorum HandoverRule::older_quorum() const {
-  if (!write_is_overdue()) return OlderQuorum::kNone;
-  return evidence_->write->older_voters->quorum();
-}
-
 // --- Decisions ---
 
 HandoverSituation HandoverRule::situation(const LeaderFacts& facts) const {
@@ -292,19 +221,15 @@ HandoverSituation HandoverRule::situation(const LeaderFacts& facts) const {
   out.link_down = link_is_down();
   const uint64_t rested = now_ - last_handover_at_;
   out.resting = rested < rest_ticks_;
-  out.had_shortest_rest = rested >= std::min(rest_ticks_, kFirstRest * election_ticks_);
   out.has_successor = successor() != MemberId();
   out.successor_is_quick = has_won_quickly(successor());
   out.disks_were_slow = disks_were_slow_recently();
   out.better_connected_is_quick = has_won_quickly(facts.better_connected);
-  const OlderQuorum older = older_quorum();
-  out.older_quorum_possible = older != OlderQuorum::kNone;
-  out.older_quorum_tested = older == OlderQuorum::kTested;
   return out;
 }
 
 HandoverDecision HandoverRule::decide(const LeaderFacts& facts) {
-  KEELSON_CHECK(std::holds_alternative<Watching>(phase_), "one handover runs at a time");
+  KEELSON_CHECK(!transfer_, "one handover runs at a time");
   const HandoverSituation current = situation(facts);  // GCC 14 warns of a temporary here
   const auto& chosen = base::select_case(kHandoverCases, current);
   HandoverDecision decision{chosen.name, chosen.outcome.action, chosen.outcome.cause};
@@ -316,14 +241,8 @@ HandoverDecision HandoverRule::decide(const LeaderFacts& facts) {
 }
 
 void HandoverRule::begin_handover(const HandoverDecision& decision) {
-  if (decision.action == HandoverAction::kTransfer) {
-    // A successor with a slow disk needs longer to catch up than Raft waits for one transfer.
-    phase_ = Transferring{decision.successor, now_ + request_ticks_};
-  } else {
-    KEELSON_CHECK(decision.action == HandoverAction::kBeSilent, "only these two hand over");
-    // Every follower's election timeout passes within two of them, and the pre-vote takes a moment.
-    phase_ = Silent{now_ + 2 * election_ticks_ + election_ticks_ / 2};
-  }
+  // A successor with a slow disk needs longer to catch up than Raft waits for one transfer.
+  transfer_ = Transfer{decision.successor, now_ + request_ticks_};
   const uint64_t longest_rest = kLongestRest * election_ticks_;
   if (now_ - last_handover_at_ > 2 * longest_rest) rest_ticks_ = 0;
   rest_ticks_ = std::clamp(2 * rest_ticks_, kFirstRest * election_ticks_, longest_rest);
@@ -332,19 +251,15 @@ void HandoverRule::begin_handover(const HandoverDecision& decision) {
 
 // None if there is no handover under way, or it ends now.
 std::optional<HandoverDecision> HandoverRule::continue_handover(const LeaderFacts& facts) {
-  if (std::holds_alternative<Watching>(phase_)) return std::nullopt;
-  if (Transferring* transfer = std::get_if<Transferring>(&phase_)) {
-    if (match_of(transfer->to, facts) == facts.last)
-      transfer->deadline = std::min(transfer->deadline, now_ + kTimeToCampaign * election_ticks_);
-    if (now_ < transfer->deadline) {
-      return HandoverDecision{"transferring", HandoverAction::kTransfer, HandoverCause::kNone,
-                              transfer->to};
-    }
-  } else if (now_ < std::get<Silent>(phase_).deadline) {
-    return HandoverDecision{"silent", HandoverAction::kBeSilent};
+  if (!transfer_) return std::nullopt;
+  if (match_of(transfer_->to, facts) == facts.last)
+    transfer_->deadline = std::min(transfer_->deadline, now_ + kTimeToCampaign * election_ticks_);
+  if (now_ < transfer_->deadline) {
+    return HandoverDecision{"transferring", HandoverAction::kTransfer, HandoverCause::kNone,
+                            transfer_->to};
   }
   // This member still leads, so the evidence was wrong. Another attempt needs all of it again.
-  phase_ = Watching();
+  transfer_.reset();
   evidence_.reset();
   return HandoverDecision{"handover failed", HandoverAction::kServe};
 }

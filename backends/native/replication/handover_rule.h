@@ -2,12 +2,8 @@
 // its links is down (docs/decisions/0023-slow-disks.md). The cases are a table in handover_rule.cc.
 //
 // A leader whose disk has stalled cannot vote, and cannot be elected again. So it stays, and serves
-// what it can, unless the others have shown that they can do without it:
-//
-//   - A successor has won a trial election (raft/core/trial.cc). It gets the leadership.
-//   - etcd and earlier releases run no trials. If their disks are quick (older_voters.h), the
-//     leader falls silent for a moment, so that they hold a real pre-vote. If that fails, it goes
-//     on leading.
+// what it can, unless a successor has won a trial election (raft/core/trial.cc). etcd votes in
+// trials, but runs none.
 //
 // Pure and not thread-safe. Time is counted in Raft's ticks, so a paused process gathers no
 // evidence.
@@ -17,12 +13,10 @@
 #include <map>
 #include <optional>
 #include <string_view>
-#include <variant>
 
 #include "api/base/clock.h"
 #include "api/base/ids.h"
 #include "backends/native/replication/leader_facts.h"
-#include "backends/native/replication/older_voters.h"
 
 namespace keelson::native {
 
@@ -30,7 +24,6 @@ enum class HandoverAction : uint8_t {
   kServe,
   kAskForTrials,  // and serve
   kTransfer,      // to the successor, while proposals wait
-  kBeSilent,
 };
 
 enum class HandoverCause : uint8_t { kNone, kDiskStalled, kLinkDown };
@@ -38,11 +31,9 @@ enum class HandoverCause : uint8_t { kNone, kDiskStalled, kLinkDown };
 struct HandoverDecision {
   std::string_view name;  // of the case
   HandoverAction action = HandoverAction::kServe;
-  // Set on the first tick of a transfer or a silence.
+  // Set on the first tick of a transfer.
   HandoverCause begins = HandoverCause::kNone;
   MemberId successor = MemberId();  // of kTransfer
-  // Propose an empty entry. It tests the disks of voters that run no trials.
-  bool test_disks = false;
 };
 
 struct HandoverSituation;
@@ -77,7 +68,6 @@ class HandoverRule {
     Tick began_at = 0;
     // When the others first showed that their disks work, while this write was overdue.
     std::optional<Tick> others_ahead_at = {};
-    std::optional<OlderVoters> older_voters = {};  // once it is overdue
   };
   // What a leader has seen in one term.
   struct Evidence {
@@ -88,25 +78,18 @@ class HandoverRule {
     Tick caught_up_at = 0;  // when the commit index last advanced, or had reached the last entry
     std::optional<Tick> link_down_at;
   };
-  struct Watching {};
-  struct Transferring {
+  struct Transfer {
     MemberId to;
-    Tick deadline;
-  };
-  struct Silent {
     Tick deadline;
   };
 
   void observe(const LeaderFacts& facts);
   void observe_voters(const LeaderFacts& facts);
-  void observe_overdue_write(const LeaderFacts& facts);
-  bool take_test_entry(const LeaderFacts& facts);
   uint64_t write_ticks() const;
   bool write_is_overdue() const { return write_ticks() >= election_ticks_ / 2; }
   bool has_won_recently(MemberId voter) const;
   bool has_won_quickly(MemberId voter) const;
   bool disks_were_slow_recently() const;
-  OlderQuorum older_quorum() const;
   bool link_is_down() const;
   std::optional<HandoverDecision> continue_handover(const LeaderFacts& facts);
   HandoverSituation situation(const LeaderFacts& facts) const;
@@ -117,7 +100,7 @@ class HandoverRule {
   const uint64_t request_ticks_;
   Tick now_ = 0;
   std::optional<Evidence> evidence_;  // while this member leads
-  std::variant<Watching, Transferring, Silent> phase_;
+  std::optional<Transfer> transfer_;  // the handover that is under way
   // These outlast a term, so that two members cannot pass the leadership back and forth.
   Tick last_handover_at_ = 0;
   uint64_t rest_ticks_ = 0;  // after that

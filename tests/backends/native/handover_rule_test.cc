@@ -15,8 +15,7 @@ using testing::IsEmpty;
 using FactsAt = std::function<LeaderFacts(uint64_t)>;
 
 // The ticks at which a leader with the default timeouts hands over. Each time it is elected again.
-std::vector<uint64_t> handovers(uint64_t ticks, const FactsAt& facts_at,
-                                HandoverAction expected = HandoverAction::kTransfer) {
+std::vector<uint64_t> handovers(uint64_t ticks, const FactsAt& facts_at) {
   HandoverRule rule(10, 70);
   std::vector<uint64_t> out;
   for (uint64_t tick = 0; tick < ticks; ++tick) {
@@ -24,7 +23,7 @@ std::vector<uint64_t> handovers(uint64_t ticks, const FactsAt& facts_at,
     facts.term = Term(1 + out.size());
     const HandoverDecision decision = rule.tick(facts);
     if (decision.begins == HandoverCause::kNone) continue;
-    EXPECT_EQ(decision.action, expected) << decision.name;
+    EXPECT_EQ(decision.action, HandoverAction::kTransfer) << decision.name;
     out.push_back(tick);
   }
   return out;
@@ -36,8 +35,7 @@ LeaderFacts stalled(uint64_t tick, TrialResult trial) {
   return {.commit = commit,
           .last = commit.next(),
           .saving_since = base::MonotonicTime(),
-          .quorum = 2,
-          .voters = {{MemberId(2), commit, true, trial}, {MemberId(3), commit, true, trial}}};
+          .voters = {{MemberId(2), commit, trial}, {MemberId(3), commit, trial}}};
 }
 
 LeaderFacts stalled_alone(uint64_t tick) {
@@ -96,37 +94,6 @@ TEST(HandoverRule, StaysInAStallOfAllDisksThatTheOthersLeaveFirst) {
   EXPECT_THAT(handovers(615, facts), IsEmpty());
 }
 
-TEST(HandoverRule, FallsSilentForVotersThatRunNoTrials) {
-  const auto silences = [](const std::function<void(LeaderFacts&)>& change) {
-    const auto facts = [&](uint64_t tick) {
-      LeaderFacts out = stalled(tick, TrialResult::kUnsupported);
-      out.clients_wait = true;
-      change(out);
-      return out;
-    };
-    return handovers(400, facts, HandoverAction::kBeSilent);
-  };
-  EXPECT_THAT(silences([](LeaderFacts&) {}), ElementsAre(22, 122, 222, 322));
-  const auto disconnected = [](LeaderFacts& facts) { facts.voters[1] = {MemberId(3)}; };
-  EXPECT_THAT(silences(disconnected), ElementsAre(22, 122, 322)) << "it may be frozen";
-  const auto in_a_sync = [](LeaderFacts& facts) { facts.voters[1].match = Index(); };
-  EXPECT_THAT(silences(in_a_sync), IsEmpty()) << "etcd then responds to nothing";
-  EXPECT_THAT(silences([](LeaderFacts& facts) { facts.pre_vote = false; }), IsEmpty());
-  const auto slow = [](LeaderFacts& facts) { facts.last = Index(facts.last.value() + 12); };
-  EXPECT_THAT(silences(slow), IsEmpty());
-}
-
-// The entry that tested the others' disks was the next slow write, without end.
-TEST(HandoverRule, ProposesNothingForASlowDisk) {
-  HandoverRule rule(10, 70);
-  LeaderFacts facts = stalled(0, TrialResult::kUnsupported);
-  facts.last = facts.commit;
-  for (int tick = 0; tick < 1000; ++tick) {
-    facts.saving_since = base::MonotonicTime{std::chrono::seconds(tick / 50)};
-    ASSERT_FALSE(rule.tick(facts).test_disks);
-  }
-}
-
 TEST(HandoverRule, AsksSlowDisksForFewTrials) {
   HandoverRule rule(10, 70);
   int asking = 0;
@@ -144,20 +111,6 @@ TEST(HandoverRule, RisksASlowElectionOnlyOnceWritesHaveStopped) {
     return out;
   };
   EXPECT_THAT(handovers(510, facts), ElementsAre(500));
-}
-
-// The followers had synced the last entry just before the stall, and no other write came.
-TEST(HandoverRule, StaysInAStallOfAllDisksOfAnIdleCluster) {
-  HandoverRule rule(10, 70);
-  LeaderFacts facts = stalled(0, TrialResult::kUnsupported);
-  facts.last = facts.commit;
-  facts.clients_wait = true;
-  for (int tick = 0; tick < 1000; ++tick) {
-    const HandoverDecision decision = rule.tick(facts);
-    ASSERT_EQ(decision.begins, HandoverCause::kNone);
-    if (decision.test_disks) facts.last = facts.last.next();
-  }
-  EXPECT_EQ(facts.last, Index(3));
 }
 
 TEST(HandoverRule, ServesAgainSoonAfterASuccessorHasFailedToCampaign) {

@@ -60,11 +60,6 @@ struct Faults {
       return frozen[member] && disks[member] != Disk::kWell;
     });
   }
-  // The leader cannot see this follower, whose stalled disk does not keep it from granting a
-  // pre-vote, unless that is one of a trial.
-  bool hides_stalled_disk(int follower) const {
-    return !talk(0, follower) && talk(1, 2) && !syncs(follower);
-  }
   bool followers_suffice() const { return talk(1, 2) && syncs(1) && syncs(2); }
 };
 
@@ -84,7 +79,7 @@ class FaultyCluster final : public NativeCluster {
   Service suffer(const Faults& faults, bool older) {
     // The segments bound the entries that wait for a stalled disk. Where only this leader can
     // serve, the end of that room would end the writes too, with or without a handover.
-    if (!faults.followers_suffice()) segment_bytes_ = 256 << 10;
+    if (older || !faults.followers_suffice()) segment_bytes_ = 256 << 10;
     for (int number = 1; number <= 3; ++number) {
       native::NativeOptions with = options(number, 3);
       with.pre_vote = faults.pre_vote;
@@ -171,14 +166,11 @@ class FaultyCluster final : public NativeCluster {
 
 void check_combination(const Faults& faults, bool older) {
   if (faults.is_redundant()) return;
-  const bool stalls_unseen = faults.hides_stalled_disk(1) || faults.hides_stalled_disk(2);
-  // The leader sees the same as if that disk were well, and then only its silence restores writes.
-  if (older && stalls_unseen && !faults.syncs(0)) return;
   SCOPED_TRACE(faults.text() + (older ? "older followers" : ""));
   const Service service = FaultyCluster().suffer(faults, older);
   // Whether slow disks could elect a leader cannot be shown then, so this one stays with its reads.
   const bool slow_follower = faults.disks[1] == Disk::kSlow || faults.disks[2] == Disk::kSlow;
-  if ((older || !faults.pre_vote) && slow_follower && !faults.syncs(0)) {
+  if (!faults.pre_vote && slow_follower && !faults.syncs(0)) {
     EXPECT_TRUE(service.reads_at_end || !faults.old_leader_reads());
     return;
   }
@@ -195,7 +187,7 @@ void check_combination(const Faults& faults, bool older) {
     EXPECT_LT(service.write_gap, longest_gap);
   }
   // One comes whenever it restores writes, or would before the leader's memory is used up.
-  if (faults.followers_suffice()) {
+  if (!older && faults.followers_suffice()) {
     EXPECT_TRUE(service.writes_at_end);
     if (!faults.syncs(0) && !faults.frozen[0]) {
       EXPECT_FALSE(service.old_leader_leads);
@@ -204,9 +196,9 @@ void check_combination(const Faults& faults, bool older) {
   // And none comes otherwise.
   if (faults.old_leader_reads() && !faults.followers_suffice()) {
     EXPECT_TRUE(service.old_leader_leads);
-    EXPECT_TRUE(older || !service.handed_over);
+    EXPECT_FALSE(service.handed_over);
   }
-  if (faults.syncs(0) && faults.talk(0, 1) && faults.talk(0, 2)) {
+  if (older || (faults.syncs(0) && faults.talk(0, 1) && faults.talk(0, 2))) {
     EXPECT_FALSE(service.handed_over);
   }
 }
@@ -233,7 +225,7 @@ TEST(Handover, TheSameHoldsBesideSyncsOfSeveralElectionTimeouts) {
   }
 }
 
-TEST(Handover, TheSameHoldsBesideMembersThatRunNoTrials) {
+TEST(Handover, NoneComesBesideMembersThatRunNoTrials) {
   check_all_combinations(/*older=*/true);
 }
 
