@@ -12,7 +12,8 @@ namespace {
 // etcd's estimates of what its database needs beside key and value, and for a lease.
 constexpr int64_t kPutOverhead = 256, kLeaseCost = 64;
 constexpr int64_t kAnyRows = std::numeric_limits<int64_t>::max(), kNoRows = -1;
-constexpr base::Duration kKeepObsoleteAlarm = std::chrono::seconds(10);
+constexpr int64_t kNoLimit = std::numeric_limits<int64_t>::max();
+constexpr base::Duration kLingerFor = std::chrono::seconds(10);
 
 int64_t cost_of(const model::PutRequest& put) {
   return kPutOverhead + static_cast<int64_t>(put.key.size() + put.value.size());
@@ -34,6 +35,10 @@ int64_t cost_of(const model::TxnRequest& txn) {
   return std::max(cost_of(txn.success), cost_of(txn.failure));
 }
 
+int64_t limit_of(int64_t option) {
+  return option == 0 ? kNoLimit : option;
+}
+
 // The usage at which the store counts as nearly full.
 int64_t nearly(int64_t bound) {
   return bound - bound / 10;
@@ -47,23 +52,11 @@ int64_t space_cost(const model::Command& command) {
   return std::holds_alternative<model::LeaseGrantRequest>(command.body) ? kLeaseCost : 0;
 }
 
-bool alarm_may_end(const AlarmEvidence& evidence) {
-  switch (evidence.origin) {
-    case model::AlarmOrigin::kMember:
-      return evidence.space_was_freed || evidence.raiser_is_gone;
-    case model::AlarmOrigin::kUnknown:
-      return evidence.space_was_freed;
-    case model::AlarmOrigin::kClient:
-      break;
-  }
-  return false;
-}
-
 Quota::Quota(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
-      quota_(env.options.quota_bytes),
-      memory_(env.options.memory_limit_bytes) {}
+      quota_(limit_of(env.options.quota_bytes)),
+      memory_(limit_of(env.options.memory_limit_bytes)) {}
 
 Quota::Usage Quota::usage() const {
   EngineSlot::Reading engine = deps_.slot.read();
@@ -85,37 +78,43 @@ bool Quota::own_alarm_is_a_clients() const {
   return own != alarms.end() && own->second == model::AlarmOrigin::kClient;
 }
 
-bool Quota::may_clear(MemberId member) const {
-  if (member == deps_.member.id()) return true;
+bool Quota::is_absent(MemberId member) const {
   if (!deps_.member.leaderless()) return absent_.contains(env_.clock.now(), member);
-  return std::ranges::count(deps_.member.members(*deps_.slot.read()), member, &model::Member::id) ==
-         0;
+  const std::vector<model::Member> live = deps_.member.members(*deps_.slot.read());
+  return std::ranges::count(live, member, &model::Member::id) == 0;
 }
 
-bool Quota::nearly_full(const Usage& now) const {
-  return (quota_ != 0 && now.rows >= nearly(quota_)) ||
-         (memory_ != 0 && now.memory >= nearly(memory_)) ||
-         now.disk != backends::DiskSpace::kEnough;
+bool Quota::is_sole_writer() const {
+  if (deps_.log.sole_writer()) return true;
+  return deps_.member.leaderless() && deps_.member.members(*deps_.slot.read()).size() == 1;
+}
+
+bool Quota::is_exhausted(const Usage& now) const {
+  return now.memory >= memory_ || now.disk == backends::DiskSpace::kExhausted;
+}
+
+bool Quota::is_nearly_full(const Usage& now) const {
+  if (now.disk != backends::DiskSpace::kEnough) return true;
+  return now.rows >= nearly(quota_) || now.memory >= nearly(memory_);
 }
 
 bool Quota::admits(const model::Command& command) {
-  // A client may have raised the alarm again since it was found obsolete.
-  if (obsolete_ && space_cost(command) > 0 && !own_alarm_is_a_clients()) [[unlikely]]
-    clear(deps_.member.id());
+  if (lingers_) [[unlikely]] {
+    // A client may have raised the alarm again since it was found obsolete.
+    if (space_cost(command) > 0 && !own_alarm_is_a_clients()) clear(deps_.member.id());
+  }
   const Usage now = usage();
-  const bool room =
-      (memory_ == 0 || now.memory < memory_) && now.disk != backends::DiskSpace::kExhausted;
-  if (room && quota_ == 0) [[likely]]
+  if (is_exhausted(now)) return space_cost(command) == 0;
+  if (quota_ == kNoLimit) [[likely]]
     return true;
   const int64_t cost = space_cost(command);
-  if (cost == 0) return true;
-  return room && (quota_ == 0 || now.rows + cost < quota_);
+  return cost == 0 || now.rows + cost < quota_;
 }
 
 // Midway between the two limits, so that the member can always restart.
 bool Quota::admits_tombstones(int64_t bytes) const {
   const int64_t start_limit = env_.options.memory_refuse_bytes;
-  if (memory_ == 0 || start_limit == 0) return true;
+  if (memory_ == kNoLimit || start_limit == 0) return true;
   const EngineSlot::Reading engine = deps_.slot.read();
   const int64_t needed = engine->required_bytes() + bytes;
   if (needed <= std::max(memory_, std::midpoint(memory_, start_limit))) return true;
@@ -127,111 +126,119 @@ void Quota::reject(base::Done<model::Reply> done) {
   const auto fail = [](base::Done<model::Reply>& client) {
     std::move(client)(model::Reply::failed(model::Error::kNoSpace));
   };
-  if (busy_.exchange(true)) return fail(done);
-  const MemberId self = deps_.member.id();
+  if (!begin_proposal()) return fail(done);
   const Usage now = usage();
   const bool raised = own_alarm_raised();
-  const bool by_memory = memory_ != 0 && now.memory >= memory_;
+  const bool by_memory = now.memory >= memory_;
   const bool by_disk = now.disk != backends::DiskSpace::kEnough;
   if (!raised || clear_below_ == 0) {
-    clear_below_ = by_memory || by_disk ? kAnyRows : now.rows == 0 ? kNoRows : now.rows;
+    const int64_t rows_when_full = now.rows == 0 ? kNoRows : now.rows;
+    clear_below_ = by_memory || by_disk ? kAnyRows : rows_when_full;
   }
   if (raised) {
-    busy_ = false;
+    proposal_ = Proposal::kNone;
     return fail(done);
   }
   if (by_disk) {
     log_disk_exhausted();
   } else if (by_memory) {
     KEELSON_LOG(env_.logger, kWarn, "data exceeds the memory limit, raising the NOSPACE alarm",
-                {"resident-bytes", now.memory}, {"limit-bytes", memory_});
+                {"resident-bytes", now.memory}, {"limit-bytes", env_.options.memory_limit_bytes});
   } else {
     KEELSON_LOG(env_.logger, kWarn, "message exceeded backend quota; raising alarm",
-                {"quota-size-bytes", quota_}, {"size-bytes", now.rows});
+                {"quota-size-bytes", env_.options.quota_bytes}, {"size-bytes", now.rows});
   }
-  propose(self, model::AlarmAction::kActivate,
+  propose(deps_.member.id(), model::AlarmAction::kActivate,
           [this, fail, done = std::move(done)](model::Reply) mutable {
-            busy_ = false;
+            proposal_ = Proposal::kNone;
             fail(done);
           });
 }
 
 void Quota::enforce_limits() {
   const engine::Engine& engine = deps_.slot.applied();
-  const Usage now{engine.live_row_bytes(), engine.required_bytes()};
-  const bool by_disk = deps_.log.storage().disk_space() == backends::DiskSpace::kExhausted;
-  if ((quota_ == 0 || now.rows < quota_) && (memory_ == 0 || now.memory < memory_) && !by_disk)
-    return;
-  // A sole writer sees every command in admits().
-  if (deps_.log.sole_writer() || !deps_.log_state.leader().has_leader() || engine.is_placeholder())
-    return;
-  if (backing_off_ || own_alarm_raised() || busy_.exchange(true)) return;
+  const Usage now{engine.live_row_bytes(), engine.required_bytes(),
+                  deps_.log.storage().disk_space()};
+  if (now.rows < quota_ && !is_exhausted(now)) return;
+  if (deps_.log.sole_writer()) return;  // it sees every command in admits()
+  if (!deps_.log_state.leader().has_leader() || engine.is_placeholder()) return;
+  if (proposal_ == Proposal::kFailed || own_alarm_raised()) return;
+  if (!begin_proposal()) return;
   clear_below_ = kAnyRows;
-  if (by_disk) {
+  if (now.disk == backends::DiskSpace::kExhausted) {
     log_disk_exhausted();
   } else {
     KEELSON_LOG(
         env_.logger, kWarn,
         "replicated data exceeds this member's memory limit or quota; raising the NOSPACE alarm",
-        {"resident-bytes", now.memory}, {"limit-bytes", memory_}, {"size-bytes", now.rows},
-        {"quota-size-bytes", quota_});
+        {"resident-bytes", now.memory}, {"limit-bytes", env_.options.memory_limit_bytes},
+        {"size-bytes", now.rows}, {"quota-size-bytes", env_.options.quota_bytes});
   }
   propose(deps_.member.id(), model::AlarmAction::kActivate, [this](const model::Reply& reply) {
-    backing_off_ = reply.error != model::Error::kNone;
-    busy_ = false;
+    proposal_ = reply.error == model::Error::kNone ? Proposal::kNone : Proposal::kFailed;
   });
 }
 
 void Quota::check_alarm() {
-  backing_off_ = false;
+  Proposal failed = Proposal::kFailed;
+  proposal_.compare_exchange_strong(failed, Proposal::kNone);
   if (deps_.slot.applied().is_placeholder()) return;  // its size says nothing about free space
-  const std::optional<MemberId> member = obsolete_alarm();
-  if (!member || busy_) {
-    obsolete_ = false;
-    return;
-  }
-  const bool alone =
-      deps_.log.sole_writer() ||
-      (deps_.member.leaderless() && deps_.member.members(*deps_.slot.read()).size() == 1);
-  if (member == deps_.member.id() && alone) {
-    const base::MonotonicTime now = env_.clock.now();
-    if (!obsolete_.exchange(true)) keep_until_ = now + kKeepObsoleteAlarm;
-    if (now < keep_until_) return;
-  }
-  clear(*member);
-}
-
-std::optional<MemberId> Quota::obsolete_alarm() {
+  // Read first, and replaced only if it is still that: reject() may raise an alarm meanwhile.
   int64_t clear_below = clear_below_;
   const Usage now = usage();
-  model::SpaceAlarms alarms = deps_.slot.read()->space_alarms();
+  const Review review = review_alarms(now, clear_below);
+  const bool is_pending = proposal_ == Proposal::kPending;
+  if (is_pending || review.step != AlarmStep::kClearAtNextWrite) lingers_ = false;
+  switch (review.step) {
+    case AlarmStep::kLeave:
+      if (!is_pending) clear_below_.compare_exchange_strong(clear_below, 0);
+      return;
+    case AlarmStep::kHold:
+      // Raised before a restart, or by a process that is gone.
+      if (clear_below == 0 && is_nearly_full(now))
+        clear_below_.compare_exchange_strong(clear_below, kAnyRows);
+      return;
+    case AlarmStep::kClearAtNextWrite:
+      if (!is_pending && has_lingered()) clear(review.member);
+      return;
+    case AlarmStep::kClear:
+      if (!is_pending) clear(review.member);
+      return;
+  }
+}
+
+bool Quota::has_lingered() {
+  const base::MonotonicTime now = env_.clock.now();
+  if (!lingers_.exchange(true)) lingers_until_ = now + kLingerFor;
+  return now >= lingers_until_;
+}
+
+Quota::Review Quota::review_alarms(const Usage& now, int64_t clear_below) {
+  const model::SpaceAlarms alarms = deps_.slot.read()->space_alarms();
   backends::RaftMembership* raft = deps_.log.raft_membership();
-  if (raft != nullptr && !alarms.empty() && !deps_.log.sole_writer())
+  const bool has_peers = raft != nullptr && !deps_.log.sole_writer();
+  if (has_peers && !alarms.empty())
     raft->view_members([this](const auto& view) { absent_.observe(env_.clock.now(), view); });
-  std::erase_if(alarms, [this](const auto& alarm) {
-    return alarm.second == model::AlarmOrigin::kClient || !may_clear(alarm.first);
-  });
-  const auto raised_by_member = [](const auto& alarm) {
-    return alarm.second == model::AlarmOrigin::kMember;
-  };
-  if (std::ranges::none_of(alarms, raised_by_member)) inherited_ = false;
-  if (alarms.empty()) {
-    if (!busy_) clear_below_.compare_exchange_strong(clear_below, 0);
-    return std::nullopt;
-  }
-  if (nearly_full(now)) {
-    // Raised before a restart, or by a process that is gone.
-    if (clear_below == 0) clear_below_.compare_exchange_strong(clear_below, kAnyRows);
-    return std::nullopt;
-  }
+  Review out;
+  bool has_alarm_of_member = false;
   for (const auto& [member, origin] : alarms) {
-    const bool of_absent_member = raft != nullptr && member != deps_.member.id();
-    const AlarmEvidence evidence{.origin = origin,
-                                 .space_was_freed = now.rows < clear_below,
-                                 .raiser_is_gone = inherited_ || of_absent_member};
-    if (alarm_may_end(evidence)) return member;
+    const bool is_own = member == deps_.member.id();
+    const bool is_of_peer = raft != nullptr && !is_own;
+    const AlarmStep step = judge_alarm({.origin = origin,
+                                        .is_own = is_own,
+                                        .member_is_absent = !is_own && is_absent(member),
+                                        .raiser_is_gone = inherited_ || is_of_peer,
+                                        .nearly_full = is_nearly_full(now),
+                                        .space_was_freed = now.rows < clear_below,
+                                        .sole_writer = is_sole_writer()})
+                               .step;
+    if (step == AlarmStep::kLeave) continue;
+    if (origin == model::AlarmOrigin::kMember) has_alarm_of_member = true;
+    const bool has_found_obsolete = out.step > AlarmStep::kHold;
+    if (!has_found_obsolete) out = {step, member};
   }
-  return std::nullopt;
+  if (!has_alarm_of_member) inherited_ = false;
+  return out;
 }
 
 void Quota::adopt_alarms() {
@@ -240,13 +247,14 @@ void Quota::adopt_alarms() {
 }
 
 void Quota::clear(MemberId member) {
-  busy_ = true;
+  proposal_ = Proposal::kPending;
   const Usage now = usage();
   KEELSON_LOG(env_.logger, kInfo, "space is available again; clearing the NOSPACE alarm",
               {"size-bytes", now.rows}, {"resident-bytes", now.memory});
-  propose(member, model::AlarmAction::kDeactivate, [this](model::Reply) { busy_ = false; });
+  propose(member, model::AlarmAction::kDeactivate,
+          [this](model::Reply) { proposal_ = Proposal::kNone; });
   // Only now, so that no concurrent write overtakes the proposal. A second one changes nothing.
-  obsolete_ = false;
+  lingers_ = false;
 }
 
 void Quota::propose(MemberId member, model::AlarmAction action, base::Done<model::Reply> done) {

@@ -4,16 +4,13 @@
 // A command is rejected only before it goes into the log; committed entries are always applied.
 // Members and SQL instances may have different limits. They agree through the alarm, which is in
 // the log: each raises and clears its own. That of an absent member is cleared by the leader, and
-// that of an instance that is gone by the others. An alarm that a client has raised stays, see
-// alarm_may_end().
+// that of an instance that is gone by the others. alarm_rule.h decides when.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <optional>
 
 #include "api/base/done.h"
-#include "api/model/alarm_origin.h"
 #include "api/model/requests.h"
 #include "api/model/store.h"
 #include "backends/contract/log.h"
@@ -23,22 +20,13 @@
 #include "backends/state/store/local_member.h"
 #include "backends/state/store/log_state.h"
 #include "backends/state/store/write/absent_members.h"
+#include "backends/state/store/write/alarm_rule.h"
 
 namespace keelson::store {
 
 // The bytes that etcd charges against the quota for puts, transactions with a put in either branch,
 // and lease grants. 0 for all other commands, which a full store still admits.
 int64_t space_cost(const model::Command& command);
-
-// What a process that has free space knows about a NOSPACE alarm.
-struct AlarmEvidence {
-  model::AlarmOrigin origin = model::AlarmOrigin::kUnknown;
-  bool space_was_freed = false;  // this process has seen the store full, or nearly so, before
-  bool raiser_is_gone = false;   // the alarm is older than this process, or its member is absent
-};
-// Whether the alarm ends without `alarm disarm`. One of unknown origin may be a client's, so it
-// ends only after a lack of space was seen.
-bool alarm_may_end(const AlarmEvidence& evidence);
 
 class Quota {
  public:
@@ -57,12 +45,7 @@ class Quota {
   bool admits_tombstones(int64_t bytes) const;
   // Fails a command that was not admitted, after raising the alarm. Thread-safe.
   void reject(base::Done<model::Reply> done);
-  // Call it periodically. Clears an alarm once a
-  // tenth of each limit is free and the data has shrunk since the rejection. So a request that is
-  // too large for a half-full store does not raise the alarm over and over.
-  //
-  // Scripts written for etcd compact, defragment and expect `alarm disarm` to report the alarm. So
-  // a sole writer, which sees every write first, keeps it until the next write or for 10 seconds.
+  // Call it periodically. Clears an alarm that is obsolete.
   void check_alarm() KEELSON_APPLY_LOCKED;
   // Call it when the process has caught up after its start. The limits or the disk may have
   // changed, so an alarm that a member raised earlier lasts only while the store is nearly full.
@@ -76,24 +59,41 @@ class Quota {
     int64_t rows = 0, memory = 0;  // bytes
     backends::DiskSpace disk = backends::DiskSpace::kEnough;
   };
+  // This process's last proposal to raise or clear an alarm.
+  enum class Proposal : uint8_t {
+    kNone,
+    kPending,
+    kFailed,  // that of enforce_limits(), which waits for the next check_alarm()
+  };
+  // The first alarm that may end, or else kHold if one is this process's to clear.
+  struct Review {
+    AlarmStep step = AlarmStep::kLeave;
+    MemberId member = MemberId();
+  };
+
   Usage usage() const;
+  // Whether the memory or the disk is used up, so that not even the smallest write fits.
+  bool is_exhausted(const Usage& now) const;
+  bool is_nearly_full(const Usage& now) const;
   void log_disk_exhausted() const;
   bool own_alarm_raised() const;
   bool own_alarm_is_a_clients() const;
-  bool may_clear(MemberId member) const;
-  bool nearly_full(const Usage& now) const;
-  // The member whose alarm this process should clear.
-  std::optional<MemberId> obsolete_alarm() KEELSON_APPLY_LOCKED;
+  bool is_absent(MemberId member) const;
+  bool is_sole_writer() const;
+  Review review_alarms(const Usage& now, int64_t clear_below) KEELSON_APPLY_LOCKED;
+  // Whether an alarm that waits for the next write has waited long enough.
+  bool has_lingered() KEELSON_APPLY_LOCKED;
+  // False if a proposal is pending. Otherwise the caller must end the state kPending.
+  bool begin_proposal() { return proposal_.exchange(Proposal::kPending) != Proposal::kPending; }
   void clear(MemberId member);
   void propose(MemberId member, model::AlarmAction action, base::Done<model::Reply> done);
 
   const Environment env_;
   const Dependencies deps_;
-  const int64_t quota_, memory_;          // the limits; 0: none
-  std::atomic<bool> busy_{false};         // a proposal to raise or clear an alarm is pending
-  std::atomic<bool> backing_off_{false};  // enforce_limits() has failed since check_alarm()
-  std::atomic<bool> obsolete_{false};     // the own alarm is kept although there is space
-  base::MonotonicTime keep_until_ ABSL_GUARDED_BY(apply_lock);  // while obsolete_
+  const int64_t quota_, memory_;  // the limits; INT64_MAX: none
+  std::atomic<Proposal> proposal_{Proposal::kNone};
+  std::atomic<bool> lingers_{false};  // the own alarm is in AlarmStep::kClearAtNextWrite
+  base::MonotonicTime lingers_until_ ABSL_GUARDED_BY(apply_lock);
   // Alarms that members raised before this process started may still be active.
   bool inherited_ ABSL_GUARDED_BY(apply_lock) = false;
   AbsentMembers absent_;
