@@ -65,7 +65,7 @@ std::string connection_advice(const absl::Status& error, const client::Target& t
     return "This port does not serve clients. Pass one of the server's --listen-client-urls.";
   if (mentions("Connection refused")) {
     return "Check --endpoints, and start the server. If it exits, its log says why; see "
-           "troubleshooting.md.";
+           "runbooks.md.";
   }
   return "A server that is loading its data, or has had no quorum since it started, serves only "
          "/livez, /readyz and /metrics. Read its log or its console, and start the other members. "

@@ -123,7 +123,9 @@ std::string flag_reference(CommandTable table) {
   out +=
       "\n## Commands\n\nA command exits with 0 on success, 1 on failure and 2 on a usage error.\n";
   for (const Command& command : table) out += reference_command(command);
-  return out + "\n### Credentials\n\nThe commands that [call a server](subcommands.md) take:\n" +
+  return out +
+         "\n### Credentials\n\nThe commands that [call a server](configuration.md#subcommands) "
+         "take:\n" +
          reference_flags(kCredentialFlags);
 }
 

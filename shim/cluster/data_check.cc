@@ -62,7 +62,7 @@ absl::Status judge_restore(MemberId self, const std::vector<model::Member>& memb
         " has different data: ", verdicts.at(member.id).evidence,
         ". Stop all members, and restore each from the same snapshot with the same flags and a "
         "new --initial-cluster-token. If the others have the right data, replace this member "
-        "instead (see disaster_recovery.md)"));
+        "instead (see recovery.md)"));
   }
   if (judge_standing(self, members, verdicts, {}) == Standing::kInQuorum) return absl::OkStatus();
   return absl::UnavailableError("too few voters are known to have the same data");
@@ -73,7 +73,7 @@ DataCheck::DataCheck(const Options& options, const base::Runtime& runtime, Depen
       runtime_(runtime),
       deps_(std::move(deps)),
       differing_peers_(runtime.metrics.gauge(
-          kDifferingPeersMetric, "Peers whose data differed from this member's when compared.")),
+          "keelson_peers_with_different_data", "Peers whose data differed from this member's when compared.", {}, {base::Vital::kDifferingPeers})),
       calls_{deps_.with_client, waiter_, deps_.cluster.cluster_id(), options.request_timeout(),
              kDataHashTimeout} {
   if (native::has_mark(runtime.files, options.data_dir, native::kDiffersMark))
@@ -205,7 +205,7 @@ void DataCheck::update_standing() {
   if (differs) {
     KEELSON_LOG(runtime_.logger, kError,
                 "a quorum agrees on other data than this member's, so it now serves only "
-                "serializable reads; replace it (see disaster_recovery.md)");
+                "serializable reads; replace it (see recovery.md)");
   } else {
     KEELSON_LOG(runtime_.logger, kInfo, "a quorum has this member's data, so it serves again");
   }

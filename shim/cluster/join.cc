@@ -46,7 +46,8 @@ class InitialPeers {
     if (const base::MonotonicTime now = runtime_.clock.now(); now >= next_log_) {
       next_log_ = now + kLogInterval;
       KEELSON_LOG(runtime_.logger, kWarn, "waiting for the members of --initial-cluster",
-                  {"reason", reason}, {"errors", last_.errors});
+                  {"reason", reason}, {"errors", last_.errors},
+                  {"advice", "start them, and check their peer URLs, firewalls and peer TLS"});
     }
     waiter_.sleep(kRetryInterval);
   }

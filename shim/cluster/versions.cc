@@ -14,7 +14,7 @@ using base::Version;
 
 // Of every cluster at first: the oldest that speaks this API.
 constexpr Version kOldest{3, 0};
-// Left as it is: docs/operating/from_etcd.md promises the way back.
+// Left as it is: docs/operating/migration.md promises the way back.
 constexpr Version kKept{3, 6};
 
 const Version kOwn = *base::parse_version(base::kEtcdVersion);

@@ -1,5 +1,5 @@
-// etcd's Lock and Election services (docs/operating/locks.md). All their state is in ordinary keys,
-// so they work across members, and together with etcd members and client-side locks.
+// etcd's Lock and Election services (docs/formats/client_api.md). All their state is in ordinary
+// keys, so they work across members, and together with etcd members and client-side locks.
 #pragma once
 
 #include <memory>

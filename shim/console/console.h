@@ -1,5 +1,5 @@
 // The read-only web console: its pages, and the JSON routes below /api/ that they call.
-// docs/operating/console.md describes who may use it.
+// docs/operating/diagnostics.md describes who may use it.
 #pragma once
 
 #include <memory>

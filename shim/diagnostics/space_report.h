@@ -73,7 +73,7 @@ struct SpaceReport {
   std::vector<model::QuotaUsage> quotas;
 };
 
-// The stable JSON form (docs/operating/diagnostics.md); `nlohmann::json(report)` calls it. Fields
+// The stable JSON form (docs/formats/reports.md); `nlohmann::json(report)` calls it. Fields
 // are named as above, but `name_space` is "namespace", and the fields of Usage are inlined. A key
 // is given as printable text in "key" and exactly in "key_base64".
 void to_json(nlohmann::json& out, const SpaceReport& report);

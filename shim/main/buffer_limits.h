@@ -2,7 +2,7 @@
 //
 // By default the data may fill 70 % of a container, and the buffers must fit into the rest. Each
 // function lowers the defaults in `out` and never raises them; without a memory limit it changes
-// nothing. docs/operating/memory.md has the table. Thread-safe.
+// nothing. docs/decisions/0019-memory-budget.md has the table. Thread-safe.
 #pragma once
 
 #include <memory>

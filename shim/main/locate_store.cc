@@ -48,7 +48,7 @@ void warn_about_kine_tables(Startup& startup, const Runtime& runtime) {
         config::problem(
             startup.encryption_warning, {"table", table},
             "If this cluster was migrated from it, it holds the Secrets as kine stored them. "
-            "Remove it as from_kine.md describes, and restart the server."),
+            "Remove it as migration.md describes, and restart the server."),
         startup, runtime);
   }
 }

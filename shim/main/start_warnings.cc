@@ -26,7 +26,7 @@ void check_value_cache_dir(const Startup& startup, const Runtime& runtime) {
                 {"backend", startup.backend().name});
   } else if (!runtime.files.exists(directory)) {
     KEELSON_LOG(runtime.logger, kWarn, "--value-cache-dir does not exist, so values stay in memory",
-                {"directory", directory});
+                {"directory", directory}, {"advice", "create the directory on a local disk"});
   }
 }
 
@@ -44,7 +44,8 @@ void warn_about_unused_flags(const Startup& startup, base::Logger& logger) {
       startup.quota_bytes() > startup.memory.data) {
     KEELSON_LOG(logger, kWarn, "the backend quota exceeds the memory limit, which applies first",
                 {"quota-size-bytes", startup.quota_bytes()},
-                {"memory-limit-bytes", startup.memory.data});
+                {"memory-limit-bytes", startup.memory.data},
+                {"advice", "add memory, or lower --quota-backend-bytes"});
   }
   const bool checks = startup.flags().duration("corrupt-check-time").count() > 0 ||
                       startup.config.gate("CompactHashCheck");

@@ -1,5 +1,5 @@
 // What a crash leaves on stderr: the version, the signal, and the stack of the thread that crashed.
-// A failed check aborts, so it is reported too. docs/operating/crashes.md shows a report.
+// A failed check aborts, so it is reported too. docs/operating/diagnostics.md shows a report.
 //
 // Operators pass reports on, so one holds no data: no registers, no address outside the program's
 // code, and no text of an exception.

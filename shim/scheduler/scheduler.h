@@ -1,4 +1,4 @@
-// Shares an overloaded member among its callers (docs/operating/scheduling.md).
+// Shares an overloaded member among its callers (docs/operating/quotas.md).
 //
 // It acts before the store sees a request, so members and instances need not agree on it. Lease
 // keep-alives, watch events, Raft and administrative requests never pass through it.

@@ -1,4 +1,4 @@
-// OpenTelemetry tracing of the gRPC methods, compatible with etcd's (docs/operating/tracing.md).
+// OpenTelemetry tracing of the gRPC methods, compatible with etcd's (docs/operating/monitoring.md).
 #pragma once
 
 #include <cstdint>

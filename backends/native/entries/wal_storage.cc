@@ -113,7 +113,8 @@ absl::Status WalStorage::sync() {
   parts_.metrics.sync_seconds.observe(base::seconds(took));
   if (took > kSlowSync) [[unlikely]] {
     KEELSON_LOG(parts_.system.logger, kWarn, "slow fdatasync", {"took", took},
-                {"expected-duration", kSlowSync});
+                {"expected-duration", kSlowSync},
+                {"advice", "use a faster disk, or a dedicated one with --wal-dir"});
   }
   return absl::OkStatus();
 }
@@ -180,7 +181,7 @@ absl::Status WalStorage::require(const absl::Status& error) {
   failure_ = base::with_context("write-ahead log", error);
   const std::string text = base::error_text(failure_);
   KEELSON_LOG(parts_.system.logger, kFatal, "failed to save Raft hard state and entries",
-              {"error", text});
+              {"error", text}, {"advice", "check the free space and the kernel log, then restart"});
   if (!parts_.options.fatal) std::_Exit(1);
   parts_.options.fatal(text);
   failed_ = true;

@@ -156,7 +156,9 @@ void Replica::after_turn() {
   leadership_.after_turn();
   if (removed_at_ && parts_.system.clock.now() - *removed_at_ >= kRemovalGracePeriod) {
     removed_at_.reset();
-    on_fatal_error(absl::AbortedError("the member has been permanently removed from the cluster"));
+    on_fatal_error(
+        absl::AbortedError("the member has been permanently removed from the cluster; to rejoin, "
+                           "add a new member with an empty data directory"));
   }
   // The only member's commit index is written with its entries.
   if (!node_.is_only_member()) parts_.wal.flush_hard_state_if_due();

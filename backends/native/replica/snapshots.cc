@@ -34,7 +34,7 @@ absl::Status Snapshots::send_for_repair(MemberId to, Index at_least, Index appli
   KEELSON_CHECK(peers_.network() != nullptr, "the request came through the network");
   if (applied < at_least) {
     return absl::UnavailableError(
-        "the healthy member is behind; if it does not catch up, see disk_failures.md");
+        "the healthy member is behind; if it does not catch up, see recovery.md");
   }
   std::shared_ptr<const backends::CheckpointSource> source = parts_.listener.checkpoint();
   if (source == nullptr || source->index() < at_least)

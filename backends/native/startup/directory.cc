@@ -100,7 +100,7 @@ absl::Status Directory::missing_wal_error() const {
 
 std::string Directory::advice_without_wal() const {
   return "if the cluster has other members, replace this one. Otherwise go on from the database "
-         "file (see disk_failures.md): " +
+         "file (see recovery.md): " +
          migrate_command("--skip-hash-check --from snapshot:" + database());
 }
 

@@ -101,7 +101,7 @@ absl::Status StateLoader::run() {
 
 absl::Status StateLoader::load_other_copy(const absl::Status& error) {
   KEELSON_LOG(parts_.system.logger, kWarn, "cannot use the database file; trying the other copies",
-              {"error", base::error_text(error)});
+              {"error", base::error_text(error)}, {"advice", "check the disk"});
   absl::Status status;
   for (const Base base : {Base::kOlderCheckpoint, Base::kNothing}) {
     status = load(base);
@@ -113,7 +113,7 @@ absl::Status StateLoader::load_other_copy(const absl::Status& error) {
     status = load(Base::kNothing);
     if (status.ok() || is_final()) return status;
   }
-  const std::string restore = "restore the newest backup or snapshot (see disk_failures.md)";
+  const std::string restore = "restore the newest backup or snapshot (see recovery.md)";
   if (absl::IsNotFound(fetched))
     return with_advice(error, "no other copy is whole and no peer is known, so " + restore);
   return with_advice(error, "the repair failed: " + base::error_text(fetched) +

@@ -10,7 +10,7 @@
 namespace keelson::engine {
 
 // jemalloc rounds up to a size class: four per power of two, at least 16 bytes apart. Its
-// padding of one page for sizes above 14 KiB is not counted; docs/operating/memory.md says so.
+// padding of one page for sizes above 14 KiB is not counted; docs/operating/sizing.md says so.
 constexpr size_t allocated_bytes(size_t size) {
   const size_t step = std::max<size_t>(16, std::bit_floor(size) / 4);
   return (size + step - 1) & ~(step - 1);

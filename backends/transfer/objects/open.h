@@ -1,5 +1,5 @@
 // Opens the object store that a URL names: a path, file:///PATH, or
-// s3://BUCKET/PREFIX?PARAMETERS. See docs/operating/s3.md.
+// s3://BUCKET/PREFIX?PARAMETERS. See docs/operating/backup.md.
 #pragma once
 
 #include <memory>

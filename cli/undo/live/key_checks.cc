@@ -117,7 +117,7 @@ absl::Status judge_alarms(const etcdserverpb::AlarmResponse& active, bool has_pu
     if (each.alarm() == etcdserverpb::CORRUPT) {
       return absl::FailedPreconditionError(
           "the store has the CORRUPT alarm, and takes no writes; nothing was written: see "
-          "disaster_recovery.md");
+          "recovery.md");
     }
     if (each.alarm() == etcdserverpb::NOSPACE && has_puts) {
       return absl::ResourceExhaustedError(
@@ -156,7 +156,7 @@ absl::StatusOr<std::string> revision_warning(Revision point, const std::string& 
   return absl::StrCat("the server's revision ", revision, " is lower than the backup's ", point,
                       ", so a watch that resumes from the old store would miss changes without an "
                       "error; restart every client of these keys, including kubelets and "
-                      "controllers, or first bump the revision (see restore.md)");
+                      "controllers, or first bump the revision (see undo.md)");
 }
 
 }  // namespace keelson::undo

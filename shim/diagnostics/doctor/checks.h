@@ -1,4 +1,4 @@
-// The rules of `keelson doctor`; docs/operating/diagnostics.md lists their thresholds. Pure.
+// The rules of `keelson doctor`; docs/formats/reports.md lists their thresholds. Pure.
 #pragma once
 
 #include <string>

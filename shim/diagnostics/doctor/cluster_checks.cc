@@ -86,7 +86,7 @@ void check_quorum(const Facts& facts, Check check) {
   if (margin < 0) {
     check.add(kCritical, state + "This member has lost it.",
               "Start the missing members, or repair the network. If they are lost for good, see "
-              "\"Recovering from quorum loss\" in disaster_recovery.md.");
+              "\"Recovering from quorum loss\" in recovery.md.");
   } else if (voters > 1 && !blocked.empty()) {
     check.add(margin < std::ssize(blocked) ? kCritical : kWarning,
               absl::StrCat(state, "The disk of ", absl::StrJoin(blocked, " and of "),
@@ -182,7 +182,7 @@ void check_peer(const Facts& facts, const PeerFacts& peer, Check check) {
 void check_hashes(const Facts& facts, Check check) {
   const std::string advice =
       "Clients get different answers. Stop them, and see \"Members with different data\" in "
-      "disaster_recovery.md.";
+      "recovery.md.";
   for (const auto& [member, verdict] : facts.comparisons) {
     const std::string name = member_name(facts, member.id);
     if (verdict.agreement == cluster::Agreement::kDifferent) {
@@ -212,12 +212,12 @@ void check_alarms(const Facts& facts, Check check) {
       check.add(kCritical, "NOSPACE is raised for " + member + ", so puts are rejected.",
                 "Find what fills the store with `keelson inspect`, delete it and compact, or raise "
                 "the limit. If nothing is full, run `etcdctl alarm disarm`. See \"The NOSPACE "
-                "alarm\" in memory.md.");
+                "alarm\" in sizing.md.");
     } else if (alarm.type == model::AlarmType::kCorrupt) {
       check.add(
           kCritical, "CORRUPT is raised for " + member + ", so requests are rejected.",
           "Replace that member, but do not restart the only one. See \"Corruption checks\" in "
-          "maintenance.md, or disk_failures.md if it logs `failed to read a stored value`.");
+          "sizing.md, or recovery.md if it logs `failed to read a stored value`.");
     }
   }
   if (!check.has_findings()) check.ok("No alarm is raised.");

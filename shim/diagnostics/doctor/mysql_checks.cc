@@ -1,4 +1,4 @@
-// Whether MySQL or MariaDB is set up as docs/operating/mysql.md requires.
+// Whether MySQL or MariaDB is set up as docs/operating/sql.md requires.
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "api/base/status.h"

@@ -1,4 +1,4 @@
-// Whether PostgreSQL is set up as docs/operating/postgresql.md requires.
+// Whether PostgreSQL is set up as docs/operating/sql.md requires.
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"

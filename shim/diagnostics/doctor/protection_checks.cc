@@ -116,7 +116,7 @@ void check_keys(const EncryptionFacts& encryption, Check& check) {
   }
   if (!check.has_findings() && !encryption.warning.empty()) {
     check.add(kWarning, "The encryption configuration is not fully applied: " + encryption.warning,
-              "See \"Rejected configuration changes\" in key_rotation.md.");
+              "See \"Rejected configuration changes\" in encryption.md.");
   }
   if (encryption.reencryption_pending) {
     check.add(kInfo, "Stored data is being re-encrypted.",

@@ -33,7 +33,7 @@ class UnreadableValues {
     }
     KEELSON_LOG(logger_, kError, "failed to read a stored value; raising the CORRUPT alarm",
                 {"error", base::error_text(error)},
-                {"advice", "do not restart the only member of a cluster; see disk_failures.md"});
+                {"advice", "do not restart the only member of a cluster; see recovery.md"});
   }
   // Whether there was a report that the log cannot repair, since the last true.
   bool take() {

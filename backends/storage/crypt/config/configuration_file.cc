@@ -374,7 +374,8 @@ void log_configuration_warnings(std::string_view text, base::Logger& logger) {
     KEELSON_LOG(
         logger, kWarn,
         "a resource name in the encryption configuration may not match the intended objects",
-        {"resource", name.text()}, {"reason", reason});
+        {"resource", name.text()}, {"reason", reason},
+        {"advice", "correct the name, or list the resources one by one"});
   }
 }
 

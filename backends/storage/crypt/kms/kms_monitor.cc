@@ -31,7 +31,7 @@ KmsMonitor::KmsMonitor(KmsConnection* connection, base::Duration retry_interval,
       logger_(logger),
       failing_(
           metrics.gauge("keelson_encryption_kms_failing",
-                        "Number of first-provider KMS plugins whose last Status call failed.")) {}
+                        "Number of first-provider KMS plugins whose last Status call failed.", {}, {base::Vital::kFailingKmsPlugins})) {}
 
 absl::StatusOr<KmsClient> KmsMonitor::make_client(const Provider& provider) const {
   if (connection_ != nullptr) return KmsClient(provider, *connection_);
@@ -127,7 +127,8 @@ bool KmsMonitor::wait_for_retry(const absl::Status& error) {
   const base::MonotonicTime now = clock_.now();
   if (last_wait_log_ == base::MonotonicTime() || now - last_wait_log_ >= kWaitLogInterval) {
     KEELSON_LOG(logger_, kWarn, "waiting for KMS plugin before starting",
-                {"error", base::error_text(error)});
+                {"error", base::error_text(error)},
+                {"advice", "start the plugin, and check its socket and the key service"});
     last_wait_log_ = now;
   }
   base::Lock lock(mutex_);
@@ -173,15 +174,18 @@ void KmsMonitor::record_health(Plugin& plugin, const absl::Status& status) {
     if (stopped_) return;
   }
   if (!std::exchange(plugin.logged_failure, true)) {
-    KEELSON_LOG(logger_, kWarn,
-                "KMS plugin unhealthy; encrypted writes will be rejected in 3 minutes",
-                {"plugin", name}, {"error", base::error_text(status)});
+    KEELSON_LOG(
+        logger_, kWarn, "KMS plugin unhealthy; encrypted writes will be rejected in 3 minutes",
+        {"plugin", name}, {"error", base::error_text(status)},
+        {"advice", "fix the plugin; do not restart this server, which may not start without it"});
   }
   if (now >= plugin.last_healthy + kKmsGracePeriod && !std::exchange(plugin.logged_expiry, true)) {
-    KEELSON_LOG(logger_, kError,
-                "KMS plugin unhealthy for 3 minutes; rejecting writes to its resources "
-                "until it recovers",
-                {"plugin", name}, {"error", base::error_text(status)});
+    KEELSON_LOG(
+        logger_, kError,
+        "KMS plugin unhealthy for 3 minutes; rejecting writes to its resources "
+        "until it recovers",
+        {"plugin", name}, {"error", base::error_text(status)},
+        {"advice", "fix the plugin; do not restart this server, which may not start without it"});
   }
 }
 

@@ -221,8 +221,10 @@ absl::Status Archiver::execute(const Action& action, const Observation& seen) {
       break;
     case Action::kLeft:
       if (absl::IsDataLoss(action.reason)) context_.counters.gaps.add();
-      KEELSON_LOG(logger, kWarn, "leaving the backup timeline", {"timeline", action.timeline},
-                  {"reason", base::error_text(action.reason)});
+      KEELSON_LOG(
+          logger, kWarn, "leaving the backup timeline", {"timeline", action.timeline},
+          {"reason", base::error_text(action.reason)},
+          {"advice", "expected after a restore, a copy or a move; otherwise check the reason"});
       break;
     case Action::kClaim: {
       KEELSON_ASSIGN_OR_RETURN(const std::string name,

@@ -183,7 +183,8 @@ void Service::run_archiver() {
     status = archiver_.step(Demand::kStop);
   if (!status.ok()) {
     KEELSON_LOG(context_.runtime.logger, kWarn, "failed to archive the last changes",
-                {"error", base::error_text(status)});
+                {"error", base::error_text(status)},
+                {"advice", "keep this member's data until a member has archived them"});
   }
   const std::optional<Tip> tip = archiver_.tip();
   const bool owes_full = tip && tip->head.writer_member == context_.cluster.local_id() &&
@@ -222,7 +223,8 @@ void Service::archive(std::vector<Request>& waiting) {
   context_.counters.archive_failures.add();
   if (status.code() != before.code()) {
     KEELSON_LOG(logger, kWarn, "failed to archive changes; retrying",
-                {"backup-url", context_.options.url}, {"error", base::error_text(status)});
+                {"backup-url", context_.options.url}, {"error", base::error_text(status)},
+                {"advice", "check that the destination is reachable, has space and allows writes"});
   }
   respond_to_all(waiting, status);
 }
