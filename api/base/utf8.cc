@@ -1,7 +1,5 @@
 #include "api/base/utf8.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_replace.h"
 #include "api/base/bytes.h"
 
@@ -37,35 +35,72 @@ bool is_utf8(std::string_view text) {
 
 namespace {
 
-// UTF-8 sorts like code points, so ranges of characters are ranges of strings.
-bool is_control(std::string_view character) {
-  const auto within = [&](std::string_view first, std::string_view last) {
-    return character >= first && character <= last;
-  };
-  // NOLINTBEGIN(misc-misleading-bidirectional): these are the characters to escape.
-  return character < " " || within("\x7f", "\xc2\x9f") ||  // C0, DEL and C1
-         character == "\xd8\x9c" ||                        // the Arabic letter mark
-         within("\xe2\x80\x8e", "\xe2\x80\x8f") ||         // direction marks
-         within("\xe2\x80\xa8", "\xe2\x80\xae") ||         // line separators and overrides
-         within("\xe2\x81\xa6", "\xe2\x81\xa9");           // isolates
-  // NOLINTEND(misc-misleading-bidirectional)
+Character first_character(std::string_view text) {
+  const size_t length = utf8_length(text);
+  const auto lead = static_cast<unsigned char>(text[0]);
+  if (length <= 1) return {text.substr(0, 1), lead, length == 1};
+  uint32_t code = lead & (0x7fU >> length);
+  for (const char byte : text.substr(1, length - 1)) code = code << 6 | (byte & 0x3fU);
+  return {text.substr(0, length), code, true};
+}
+
+template <typename Rule>
+void append_escaped(std::string& out, std::string_view text, Rule rule) {
+  while (!text.empty()) {
+    const Character character = first_character(text);
+    const std::string escaped = rule(character);
+    out += escaped.empty() ? character.bytes : escaped;
+    text.remove_prefix(character.bytes.size());
+  }
+}
+
+std::string hex_escapes(const Character& character) {
+  std::string out;
+  for (const char& byte : character.bytes) out += "\\x" + hex_bytes({&byte, 1});
+  return out;
 }
 
 }  // namespace
 
-std::string escape_controls(std::string_view text) {
+bool Character::is_control() const {
+  const auto within = [this](uint32_t first, uint32_t last) {
+    return code >= first && code <= last;
+  };
+  return code < ' ' || within(0x7f, 0x9f) ||  // C0, DEL and C1
+         code == 0x61c ||                     // the Arabic letter mark
+         within(0x200e, 0x200f) ||            // direction marks
+         within(0x2028, 0x202e) ||            // line separators and overrides
+         within(0x2066, 0x2069);              // isolates
+}
+
+std::string escape(std::string_view text, EscapeRule rule) {
   std::string out;
-  while (!text.empty()) {
-    const size_t length = utf8_length(text);
-    const std::string_view character = text.substr(0, std::max<size_t>(length, 1));
-    if (length == 0 || is_control(character)) {
-      for (const char byte : character) out += "\\x" + hex_bytes({&byte, 1});
-    } else {
-      out += character;
-    }
-    text.remove_prefix(character.size());
-  }
+  append_escaped(out, text, rule);
   return out;
+}
+
+std::string double_quote(std::string_view text, EscapeRule rule) {
+  constexpr std::string_view kSpecial = "\"\\\n\r\t", kLetters = R"("\nrt)";
+  std::string out = "\"";
+  append_escaped(out, text, [&](const Character& character) {
+    const size_t index = kSpecial.find(character.bytes[0]);
+    return index == std::string_view::npos ? rule(character) : std::string{'\\', kLetters[index]};
+  });
+  out += '"';
+  return out;
+}
+
+std::string go_quote(std::string_view text) {
+  return double_quote(text, [](const Character& character) {
+    const bool is_ascii_control = character.code < ' ' || character.code == 0x7f;
+    return is_ascii_control || !character.valid ? hex_escapes(character) : "";
+  });
+}
+
+std::string escape_controls(std::string_view text) {
+  return escape(text, [](const Character& character) {
+    return character.is_control() || !character.valid ? hex_escapes(character) : "";
+  });
 }
 
 std::string printable(std::string_view bytes) {

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "api/base/bytes.h"
 #include "api/base/duration_text.h"
 #include "api/base/utf8.h"
 
@@ -14,34 +15,15 @@ namespace keelson::os {
 namespace {
 
 using base::LogField;
-using base::utf8_length;
+
+// As etcd's logger writes JSON.
+std::string log_escape(const base::Character& character) {
+  if (!character.valid) return "\\ufffd";
+  return character.code < ' ' ? "\\u00" + base::hex_bytes(character.bytes) : "";
+}
 
 void append_string(std::string& out, std::string_view text) {
-  out.push_back('"');
-  while (!text.empty()) {
-    size_t length = utf8_length(text);
-    unsigned char c = static_cast<unsigned char>(text[0]);
-    if (length == 0) {
-      out.append("\\ufffd");
-      length = 1;
-    } else if (c == '"' || c == '\\') {
-      out.append({'\\', text[0]});
-    } else if (c == '\n') {
-      out.append("\\n");
-    } else if (c == '\r') {
-      out.append("\\r");
-    } else if (c == '\t') {
-      out.append("\\t");
-    } else if (c < 0x20) {
-      char buffer[8];
-      std::snprintf(buffer, sizeof buffer, "\\u%04x", c);
-      out.append(buffer);
-    } else {
-      out.append(text.substr(0, length));
-    }
-    text.remove_prefix(length);
-  }
-  out.push_back('"');
+  out += base::double_quote(text, log_escape);
 }
 
 void append_double(std::string& out, double v) {
