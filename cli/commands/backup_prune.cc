@@ -1,6 +1,7 @@
 #include "cli/commands/backup_prune.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "absl/strings/numbers.h"

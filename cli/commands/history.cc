@@ -1,5 +1,6 @@
 #include "cli/commands/history.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/str_format.h"

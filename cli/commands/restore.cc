@@ -1,6 +1,7 @@
 #include "cli/commands/restore.h"
 
 #include <memory>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/str_format.h"
 #include "cli/commands/json_text.h"

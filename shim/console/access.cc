@@ -1,5 +1,6 @@
 #include "shim/console/access.h"
 
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 

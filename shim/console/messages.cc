@@ -1,5 +1,6 @@
 #include "shim/console/messages.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "api/base/status.h"

@@ -1,5 +1,7 @@
 #include "backends/transfer/history/row_json.h"
 
+#include <nlohmann/json.hpp>
+
 #include "api/base/utf8.h"
 #include "backends/transfer/history/object_names.h"
 

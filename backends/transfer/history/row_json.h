@@ -1,7 +1,7 @@
 // The JSON of `keelson history`, which the console shares. Pure.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 
 #include "backends/transfer/history/history.h"
 

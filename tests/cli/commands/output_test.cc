@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "cli/commands/columns.h"
 #include "cli/commands/json_text.h"
 
