@@ -18,7 +18,8 @@ import licences
 
 Component = dict[str, object]
 
-COMPILED_IN = ("nlohmann-json3-dev", "libjs-chart.js")  # headers, and a script of the console
+COMPILED_IN = ("libdtl-dev", "nlohmann-json3-dev", "libjs-chart.js")  # headers, and a script of the console
+BOOST_HEADERS = r"libboost[\d.]+-dev"  # libboost-dev itself is empty
 BUILT_FROM_SOURCE = {"libcurl.a": "libcurl4-openssl-dev", "libwslay.a": "libwslay-dev", "libmariadb.a": "libmariadb-dev",
                      "libpq.a": "libpq-dev", "libpgcommon_shlib.a": "libpq-dev", "libpgport_shlib.a": "libpq-dev"}
 
@@ -35,7 +36,7 @@ def linked_packages(build: Path, root: Path) -> list[Path]:
         if "-dev" in name:
             files = (line.split()[5] for line in output("dpkg-deb", "--contents", deb).splitlines() if line[0] == "-")
             owners |= {(root / file).resolve(): name for file in files if file.endswith((".a", ".o"))}
-    names = set(COMPILED_IN)
+    names = set(COMPILED_IN) | {name for name in debs if re.fullmatch(BOOST_HEADERS, name)}
     trace = (root / "keelson_static.linked").read_text()
     for member_of, plain in set(re.findall(r"^\((.+)\).+$|^(.+\.o)$", trace, re.MULTILINE)):
         file = (build / (member_of or plain)).resolve()

@@ -8,8 +8,10 @@ from pathlib import Path
 # Debian's copyright files cannot tell that: they cover the whole source, such as MariaDB's server.
 DEBIAN = {
     "abseil": "Apache-2.0",
+    "boost": "BSL-1.0",
     "c-ares": "MIT",
     "curl": "curl",
+    "dtl": "BSD-3-Clause",
     "expat": "MIT",
     "gcc": "GPL-3.0-or-later WITH GCC-exception-3.1",
     "glibc": "LGPL-2.1-or-later",
@@ -41,7 +43,7 @@ PHRASES = {
 
 
 def of_debian_source(source: str) -> str:
-    name = re.sub(r"-\d+$", "", source)
+    name = re.sub(r"(-\d+|\d+\.\d+)$", "", source)
     if name not in DEBIAN:
         sys.exit(f"the server now contains {source}: add its licence to {__file__}")
     return DEBIAN[name]
