@@ -45,7 +45,7 @@ Character first_character(std::string_view text) {
 }
 
 template <typename Rule>
-void append_escaped(std::string& out, std::string_view text, Rule rule) {
+void append_by_rule(std::string& out, std::string_view text, Rule rule) {
   while (!text.empty()) {
     const Character character = first_character(text);
     const std::string escaped = rule(character);
@@ -75,14 +75,14 @@ bool Character::is_control() const {
 
 std::string escape(std::string_view text, EscapeRule rule) {
   std::string out;
-  append_escaped(out, text, rule);
+  append_by_rule(out, text, rule);
   return out;
 }
 
 std::string double_quote(std::string_view text, EscapeRule rule) {
   constexpr std::string_view kSpecial = "\"\\\n\r\t", kLetters = R"("\nrt)";
   std::string out = "\"";
-  append_escaped(out, text, [&](const Character& character) {
+  append_by_rule(out, text, [&](const Character& character) {
     const size_t index = kSpecial.find(character.bytes[0]);
     return index == std::string_view::npos ? rule(character) : std::string{'\\', kLetters[index]};
   });
