@@ -16,17 +16,17 @@ import (
 	"keelson/compat/harness"
 )
 
-// TestInstall follows docs/operating/service.md in an empty folder.
+// TestInstall follows docs/operating/installation.md in an empty folder.
 func TestInstall(t *testing.T) {
 	t.Parallel()
 	home, bin, archive := t.TempDir(), t.TempDir(), File(t, runtime.GOARCH)
 	harness.Execute(t, "cp", archive, filepath.Join(filepath.Dir(archive), "SHA256SUMS"), home)
-	script := "useradd() { :; }; systemctl() { :; }\n" + strings.Join(commands(t, "service.md", "Release archive", bin), "\n")
+	script := "useradd() { :; }; systemctl() { :; }\n" + strings.Join(commands(t, "installation.md", "Release archive", bin), "\n")
 	harness.Execute(t, "env", "--chdir="+home, "bash", "-ec", script)
 	putAndGet(t, harness.Start(t, harness.Options{Kind: harness.Native, Binary: filepath.Join(bin, "keelson")}))
 }
 
-// TestSwitchAndReturn follows docs/operating/installers.md on three members of etcd 3.6 with mutual TLS, under writes.
+// TestSwitchAndReturn follows docs/operating/migration.md on three members of etcd 3.6 with mutual TLS, under writes.
 func TestSwitchAndReturn(t *testing.T) {
 	t.Parallel()
 	etcd := harness.MustValue(harness.Tool("etcd-3.6"))(t)
@@ -75,7 +75,7 @@ func TestAFailedSwitchKeepsEtcd(t *testing.T) {
 			program := filepath.Join(bin.Path, "etcd")
 			paste := func(heading string, wantRestart bool) {
 				script := "etcdctl() { :; }; systemctl() { echo restarted; }\n" +
-					strings.Join(commands(t, "installers.md", heading, bin.Path), "\n")
+					strings.Join(commands(t, "migration.md", heading, bin.Path), "\n")
 				out := harness.Execute(t, "env", "--chdir="+home, "sh", "-c", script)
 				if strings.Contains(out, "restarted") != wantRestart {
 					t.Fatalf("%q prints\n%s", heading, out)
@@ -115,7 +115,7 @@ func commands(t *testing.T, page, heading, bin string) (lines []string) {
 
 // follow runs a section's commands in the member's folder.
 func follow(t *testing.T, member *harness.Server, heading string) {
-	for _, line := range commands(t, "installers.md", heading, member.Dir) {
+	for _, line := range commands(t, "migration.md", heading, member.Dir) {
 		line, restart := strings.CutSuffix(line, " && systemctl restart etcd")
 		command := exec.Command("timeout", "120", "sh", "-ec", line)
 		command.Dir = member.Dir

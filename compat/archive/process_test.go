@@ -59,7 +59,7 @@ func TestACrashCanBeRead(t *testing.T) {
 	}
 }
 
-// readCrashReport crashes a server, follows docs/operating/crashes.md, and returns the server's log. Under qemu-user the
+// readCrashReport crashes a server, follows docs/operating/diagnostics.md, and returns the server's log. Under qemu-user the
 // report names no functions, because /proc shows no emulated code as executable.
 func readCrashReport(t *testing.T, architecture, program string, emulator ...string) string {
 	server := harness.Start(t, harness.Options{Kind: harness.Native, Binary: program,
@@ -76,7 +76,7 @@ func readCrashReport(t *testing.T, architecture, program string, emulator ...str
 
 	release := strings.TrimSuffix(File(t, architecture), ".tar.gz")
 	places := strings.NewReplacer("keelson-VERSION-linux-amd64", release, "crash.txt", harness.TempFile(t, "crash.txt", report))
-	script := places.Replace(harness.DocumentedCommands(t, "crashes.md", "Files and lines")[0])
+	script := places.Replace(harness.DocumentedCommands(t, "diagnostics.md", "Files and lines")[0])
 	if lines := harness.Execute(t, "bash", "-eo", "pipefail", "-c", script); !regexp.MustCompile(`shim/main/main\.cc:[1-9]`).MatchString(lines) {
 		t.Errorf("%s prints\n%s", script, lines)
 	}

@@ -9,12 +9,12 @@ import (
 	"keelson/compat/harness"
 )
 
-// TestUnderSystemd follows docs/operating/service.md on a booted Debian, so the server has every restriction of its unit.
+// TestUnderSystemd follows docs/operating/installation.md on a booted Debian, so the server has every restriction of its unit.
 func TestUnderSystemd(t *testing.T) {
 	t.Parallel()
 	host, archive := Boot(t), File(t, runtime.GOARCH)
 	harness.Execute(t, "cp", archive, filepath.Join(filepath.Dir(archive), "SHA256SUMS"), host.Path("/root"))
-	install := strings.Join(harness.DocumentedCommands(t, "service.md", "Release archive"), "\n")
+	install := strings.Join(harness.DocumentedCommands(t, "installation.md", "Release archive"), "\n")
 	host.Run(strings.ReplaceAll(install, "keelson-VERSION-linux-amd64", strings.TrimSuffix(filepath.Base(archive), ".tar.gz")))
 	expect := func(script, want string) {
 		t.Helper()

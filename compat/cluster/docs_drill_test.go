@@ -60,7 +60,7 @@ func (d *drill) awaitArchived(url string) {
 	})
 }
 
-// TestRestoreDrill follows backup.md and restore.md under a kube-apiserver and an informer that keep running. Objects
+// TestRestoreDrill follows backup.md, undo.md and recovery.md under a kube-apiserver and an informer that keep running. Objects
 // are deleted and brought back by prefix; then they are deleted again, and all three data directories are destroyed.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
@@ -87,7 +87,7 @@ func TestRestoreDrill(t *testing.T) {
 	}
 	exchanged := mistake()
 	d.informer.Await(d.t, "c=wrong")
-	p.follow("restore.md", "Restoring selected keys", exchanged...)
+	p.follow("undo.md", "Restoring selected keys", exchanged...)
 	d.informer.Await(d.t, "a=1 b=1 c=1")
 
 	exchanged = mistake()
@@ -100,11 +100,11 @@ func TestRestoreDrill(t *testing.T) {
 		harness.Must(t, err)
 		harness.Must(t, os.RemoveAll(directory))
 	}
-	p.follow("restore.md", "Choosing a restore point", exchanged...)
-	steps := harness.DocumentedCommands(t, "restore.md", "Restoring a cluster")
+	p.follow("recovery.md", "Choosing a restore point", exchanged...)
+	steps := harness.DocumentedCommands(t, "recovery.md", "Restoring a cluster")
 	p.onThreeMachines(steps[:2], exchanged...)
 	p.onThreeMachines([]string{steps[0], steps[2]}, exchanged...)
-	p.follow("disaster_recovery.md", "Verifying a restore")
+	p.follow("recovery.md", "Verifying a restore")
 	d.informer.Await(d.t, "a=1 b=1 c=1")
 	d.server.MustDo(d.t, "GET", configMaps+"/a", "")
 	d.server.MustDo(d.t, "PUT", configMaps+"/b", kube.ConfigMap("b", "2"))

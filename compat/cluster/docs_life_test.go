@@ -18,10 +18,10 @@ func TestDiscoveryPage(t *testing.T) {
 	p.do(all[0])
 	p.onThreeMachines(all[1:])
 	p.run("etcdctl put before all")
-	p.follow("maintenance.md", "Corruption checks")
+	p.follow("sizing.md", "Corruption checks")
 	// A cluster that elects its first leader before all members respond is at version 3.0 for a few seconds.
 	p.run("until curl -s http://10.0.0.1:2379/version http://10.0.0.2:2379/version http://10.0.0.3:2379/version | " +
 		`grep -o '"etcdcluster":"3.7.0"' | wc -l | grep 3; do sleep 0.2; done`)
-	p.follow("from_etcd.md", "Downgrading to etcd 3.6")
+	p.follow("migration.md", "Downgrading to etcd 3.6")
 	p.run("until etcdctl endpoint status --cluster | grep -c ' 3.6.0,' | grep 3; do sleep 0.2; done")
 }

@@ -28,13 +28,13 @@ func (p *pages) expectRestored(ip string) {
 	p.run(`etcdctl put restored yes -w fields | grep -E '"Revision" : [1-9][0-9]{9,}$'`)
 }
 
-// TestClusterRestorePage restores three members as docs/operating/disaster_recovery.md says.
+// TestClusterRestorePage restores three members as docs/operating/recovery.md says.
 func TestClusterRestorePage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.loseClusterAfterBackup()
-	p.onThreeMachines(harness.DocumentedCommands(t, "disaster_recovery.md", "Restoring a cluster from a snapshot"))
-	p.follow("disaster_recovery.md", "Verifying a restore")
+	p.onThreeMachines(harness.DocumentedCommands(t, "recovery.md", "Restoring a cluster from a snapshot"))
+	p.follow("recovery.md", "Verifying a restore")
 	p.run("etcdctl member list | grep -c ', started,' | grep -x 3")
 	for _, ip := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"} {
 		p.expectRestored(ip)
@@ -46,7 +46,7 @@ func TestMemberRestorePage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.loseClusterAfterBackup()
-	p.follow("disaster_recovery.md", "Restoring a single member")
+	p.follow("recovery.md", "Restoring a single member")
 	p.expectRestored("10.0.0.1")
 	p.run("etcdctl member list | wc -l | grep -x 1")
 }
@@ -63,7 +63,7 @@ func TestChangeOfAddressesPage(t *testing.T) {
 	p.do("NAME=m1")
 	p.run(`grep 'starting local member' m1.log | grep '"last-log-term":1,"last-log-index":3'`)
 	p.run("keelson inspect --from native:/var/lib/keelson | grep -E '^Revision: +2'")
-	p.follow("disaster_recovery.md", "Changing all addresses")
+	p.follow("recovery.md", "Changing all addresses")
 	join := harness.DocumentedCommands(t, "cluster.md", "Replacing a failed member")[3:7]
 	for _, command := range join {
 		p.do(command, "m1=http://10.0.0.1:2380,m3=http://10.0.0.3:2380", "m1=http://10.0.0.11:2380", "m4", "m2",

@@ -34,31 +34,31 @@ func TestClusterPage(t *testing.T) {
 	}
 	harness.Must(t, p.servers["standby"].Stop(recovery))
 	delete(p.servers, "standby")
-	p.follow("disaster_recovery.md", "Recovering from quorum loss")
+	p.follow("recovery.md", "Recovering from quorum loss")
 	p.run("export ETCDCTL_ENDPOINTS=http://$IP:2379; etcdctl get before | grep all; etcdctl get after | grep loss; etcdctl put a b")
 }
 
-// TestInPlacePage exchanges the program of one member, as docs/operating/from_etcd.md says.
+// TestInPlacePage exchanges the program of one member, as docs/operating/migration.md says.
 func TestInPlacePage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.three("etcd")
 	p.kill("m1")
 	p.run("until ETCDCTL_ENDPOINTS=http://10.0.0.2:2379 etcdctl put meanwhile yes; do sleep 0.1; done")
-	p.follow("from_etcd.md", "In-place migration", "/var/lib/etcd", "/var/lib/keelson")
+	p.follow("migration.md", "In-place migration", "/var/lib/etcd", "/var/lib/keelson")
 	p.run("until ETCDCTL_ENDPOINTS=http://10.0.0.1:2379 etcdctl get meanwhile | grep yes; do sleep 0.1; done")
 }
 
-// TestMovePage does what docs/operating/from_etcd.md says: one member to Keelson, and one back.
+// TestMovePage does what docs/operating/migration.md says: one member to Keelson, and one back.
 func TestMovePage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
 	p.three("etcd")
-	p.follow("from_etcd.md", "Migration by member replacement")
+	p.follow("migration.md", "Migration by member replacement")
 	p.gone("m1")
 	p.run("etcdctl get before | grep all")
 	// The way back: a new machine in the place of m4.
-	p.follow("from_etcd.md", "Migration by member replacement", "keelson --", "etcd --", "m4", "m5", "m1", "m4",
+	p.follow("migration.md", "Migration by member replacement", "keelson --", "etcd --", "m4", "m5", "m1", "m4",
 		"10.0.0.4", "10.0.0.5", "10.0.0.1", "10.0.0.4")
 	p.gone("m4")
 	p.run("etcdctl get before | grep all")

@@ -6,13 +6,13 @@ import (
 	"keelson/compat/harness"
 )
 
-// TestPeerTLSPage bootstraps a cluster as docs/operating/peer_tls.md says, and checks whom each port accepts.
+// TestPeerTLSPage bootstraps a cluster as docs/operating/installation.md says, and checks whom each port accepts.
 func TestPeerTLSPage(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
-	p.follow("peer_tls.md", "Creating certificates")
-	p.onThreeMachines(harness.DocumentedCommands(t, "peer_tls.md", "Starting the members"))
-	p.follow("peer_tls.md", "Verifying the cluster")
+	p.follow("installation.md", "Creating certificates")
+	p.onThreeMachines(harness.DocumentedCommands(t, "installation.md", "Starting the members"))
+	p.follow("installation.md", "Verifying the cluster")
 	p.run("ETCDCTL_ENDPOINTS=https://10.0.0.1:2379 etcdctl put over tls")
 	p.run("ETCDCTL_ENDPOINTS=https://10.0.0.3:2379 etcdctl get over | grep tls")
 

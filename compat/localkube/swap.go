@@ -58,7 +58,7 @@ func (s *SwappableStore) resume() {
 	}
 }
 
-// Swap moves the data to a new store by the steps of docs/operating/live_migration.md, and removes the old one.
+// Swap moves the data to a new store by the steps of docs/operating/migration.md, and removes the old one.
 // If it fails or is cancelled before the end of the cutover, the old store stays in use. It needs etcdutl.
 func (s *SwappableStore) Swap(ctx context.Context, backend harness.Kind, progress func(string)) (err error) {
 	s.swaps++

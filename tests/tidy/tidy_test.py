@@ -220,7 +220,7 @@ class Docs(unittest.TestCase):
 
     def test_troubleshooting_quotes_real_messages(self):
         code = [sources.text(name) for name in product() + sources.tracked(".def")]
-        self.assertEqual([], references.unknown_messages(sources.text("docs/operating/troubleshooting.md"), code))
+        self.assertEqual([], references.unknown_messages(sources.text("docs/operating/runbooks.md"), code))
         self.assertEqual(["gone"], references.unknown_messages("| `a b` | x |\n| `gone` | x |", ['"a "\n  "b"']))
 
 
