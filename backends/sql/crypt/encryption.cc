@@ -26,18 +26,6 @@ std::string encrypt_batch(const Keys& keys, const BatchId& id, std::string_view 
   return encrypted_commands(envelope);
 }
 
-// Earlier releases change a legacy keyring without updating the fence. They take the head's lock
-// between adding a seed and removing the old one, so the keyring itself is read under that lock.
-absl::StatusOr<Position> append_once(Session& session, const Append& batch, const Keys& keys) {
-  if (keys.keyring().epoch > 0 || !keys.encrypts()) return session.append(batch);
-  Position after;
-  KEELSON_RETURN_IF_ERROR(session.transaction([&]() -> absl::Status {
-    KEELSON_ASSIGN_OR_RETURN(after, session.append(batch));
-    return check_keyring(session, keys);
-  }));
-  return after;
-}
-
 }  // namespace
 
 absl::Status Encryption::start() {
@@ -82,7 +70,7 @@ absl::StatusOr<Position> Encryption::append(Session& session, Append batch,
     encrypted = encrypt_batch(*used, batch.id, plain);
     batch.commands = encrypted.empty() ? plain : std::string_view(encrypted);
     if (configured() || !database_.exclusive()) batch.fence = fence_of(*used);
-    absl::StatusOr<Position> after = append_once(session, batch, *used);
+    absl::StatusOr<Position> after = session.append(batch);
     if (after.status().code() != kStaleKeyring || !configured() || attempt == kAttempts)
       return after;
     const absl::Status refreshed = key_manager_->keys() == used ? refresh() : absl::OkStatus();

@@ -16,14 +16,11 @@ std::string text_of(const Json& object, const char* name) {
 
 }  // namespace
 
-// Earlier releases read `writes` and `reads`.
 std::string encode(const KeyStatus& key_status) {
   OrderedJson out = {{"writes", key_status.writes},
-                     {"reads", OrderedJson::array()},
                      {"intent", key_status.keys.intent},
                      {"keys", OrderedJson::array()}};
   for (const crypt::ListedKek& key : key_status.keys.keys) {
-    out["reads"].push_back(key.family);
     out["keys"].push_back({{"id", key.id}, {"family", key.family}, {"endpoint", key.endpoint}});
   }
   return out.dump(-1, ' ', true, OrderedJson::error_handler_t::replace);
@@ -35,8 +32,7 @@ KeyStatus decode_key_status(std::string_view text) {
   out.writes = text_of(json, "writes");
   out.keys.intent = text_of(json, "intent");
   const auto keys = json.find("keys");
-  out.keys.legacy = keys == json.end() || !keys->is_array();
-  if (out.keys.legacy) return out;
+  if (keys == json.end() || !keys->is_array()) return out;
   for (const Json& key : *keys)
     out.keys.keys.push_back({text_of(key, "id"), text_of(key, "family"), text_of(key, "endpoint")});
   return out;

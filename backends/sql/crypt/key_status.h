@@ -13,7 +13,7 @@ struct KeyStatus {
   crypt::InstanceKeys keys;  // without the name, which has its own column
 };
 
-// JSON. Any other input decodes as an earlier release without keys. Pure.
+// JSON. Any other input decodes as an instance without keys. Pure.
 std::string encode(const KeyStatus& key_status);
 KeyStatus decode_key_status(std::string_view text);
 

@@ -23,15 +23,11 @@ std::string_view fence_of(const crypt::Keys& keys);
 // kStaleKeyring unless the row holds `fence`.
 absl::Status check_fence(Session& session, std::string_view fence);
 
-// kStaleKeyring unless `keys` may write. Also covers a legacy keyring, which has no such row.
+// kStaleKeyring unless `keys` may write.
 // REQUIRES: the open transaction holds Session::lock() or the lock of the log's head.
 absl::Status check_keyring(Session& session, const crypt::Keys& keys);
 
 // Makes the row match `keyring`; writes nothing if it does. REQUIRES: Session::lock() is held.
 absl::Status update_fence(Session& session, const crypt::Keyring& keyring);
-
-// Earlier releases do not read the row. Marks all future batches of their registered instances as
-// applied, which makes those appends fail. REQUIRES: Session::lock() is held; none of them is live.
-absl::Status fence_legacy_instances(Session& session);
 
 }  // namespace keelson::sql

@@ -138,11 +138,9 @@ absl::StatusOr<KeyringTable::Stored> KeyringTable::lock_and_read(Session& sessio
 }
 
 absl::Status KeyringTable::write(Session& session, const Keyring& before, const Keyring& keyring) {
-  const bool same = keyring == before, shared = !database_.exclusive();
+  const bool same = keyring == before;
   absl::Status status;
-  if (!same) status = put_keyring(session, keyring, shared);
-  if (status.ok() && before.epoch == 0 && keyring.epoch > 0 && shared)
-    status = fence_legacy_instances(session);
+  if (!same) status = put_keyring(session, keyring, !database_.exclusive());
   if (status.ok()) status = update_fence(session, keyring);
   if (status.ok() && published_) {
     base::Lock lock(mutex_);

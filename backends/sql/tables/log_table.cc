@@ -1,7 +1,5 @@
 #include "backends/sql/tables/log_table.h"
 
-#include <limits>
-
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "backends/sql/tables/transaction_chain.h"
@@ -9,8 +7,6 @@
 namespace keelson::sql {
 
 namespace {
-
-constexpr int64_t kFenced = std::numeric_limits<int64_t>::max();
 
 absl::Status raise_applied_counter(Session& session, const BatchId& id) {
   bool exists = false;
@@ -106,11 +102,6 @@ absl::Status record_applied_batches(Session& session, int64_t from, int64_t to) 
   return absl::OkStatus();
 }
 
-absl::Status fence_instance(Session& session, int64_t instance) {
-  KEELSON_CHECK(session.in_transaction(), "appends are blocked meanwhile");
-  return raise_applied_counter(session, {instance, kFenced});
-}
-
 absl::StatusOr<int64_t> first_batch_within(Session& session, int64_t bytes, int64_t after) {
   return session.query_integer(
       "SELECT min(seq) FROM (SELECT seq, sum(length(commands)) OVER (ORDER BY seq DESC) AS held "
@@ -142,9 +133,7 @@ absl::Status truncate_log(Session& session, int64_t seq, int64_t max_bytes) {
     }
   }
   return session.execute(
-      "DELETE FROM {s}applied_batches WHERE instance NOT IN (SELECT id FROM {s}instances) "
-      "AND counter < $1",
-      {kFenced});
+      "DELETE FROM {s}applied_batches WHERE instance NOT IN (SELECT id FROM {s}instances)");
 }
 
 }  // namespace keelson::sql

@@ -44,8 +44,6 @@ absl::StatusOr<bool> has_batch(Session& session, const BatchId& id);
 // Remembers the IDs of the batches after `from` up to `to`, so that they can be truncated.
 // REQUIRES: an open transaction that holds Session::lock().
 absl::Status record_applied_batches(Session& session, int64_t from, int64_t to);
-// Makes all later appends of `instance` fail. REQUIRES: as above, and Session::block_appends().
-absl::Status fence_instance(Session& session, int64_t instance);
 
 // The lowest seq above `after` from which the rest of the log has at most `bytes`; 0 if there is
 // none. MySQL reads each of those batches to measure it.

@@ -260,36 +260,13 @@ TEST_F(KeyScenario, AnUpgradeWithAMisspeltFileDecryptsNothing) {
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
 }
 
-TEST_F(KeyScenario, TheNewFormatWaitsForInstancesOfEarlierReleases) {
+TEST_F(KeyScenario, TheRowOfAStoppedInstanceDoesNotDelayAnUpgrade) {
   start("a");
   downgrade();
-  store.query(
-      "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
-  const std::string legacy = store.query("SELECT book FROM seeds");
+  store.query("INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 0, 99)");
   const auto a = start("ba");
-  EXPECT_THAT(error_message(a->key_manager().rotate()), HasSubstr("earlier release"));
-  EXPECT_EQ(store.query("SELECT book FROM seeds"), legacy);
-  store.query("UPDATE instances SET heartbeat = 0 WHERE id = 99");
-  ASSERT_TRUE(a->reload());
   EXPECT_THAT(store.query("SELECT book FROM seeds"), HasSubstr("\"format\": 2"));
-  EXPECT_EQ(store.query("SELECT counter FROM applied_batches WHERE instance = 99"),
-            std::to_string(INT64_MAX));
   EXPECT_EQ(restore("b"), "");
-}
-
-TEST_F(KeyScenario, PlaintextFromAResumedLegacyInstanceIsEncrypted) {
-  const auto a = start("a");
-  store.query(
-      "INSERT INTO instances VALUES (99, 'old', '', '', 0, '{\"reads\":[]}', 0, 1000000, 99)");
-  ASSERT_OK(a->key_manager().refresh());
-  EXPECT_FALSE(status(*a).matches_config);
-  plant_plaintext();
-  EXPECT_EQ(verify(*a), "");
-  store.query("DELETE FROM instances WHERE id = 99");
-  ASSERT_OK(a->key_manager().refresh());
-  a->reencrypt();
-  EXPECT_TRUE(status(*a).matches_config);
-  EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
   plant_plaintext();
   EXPECT_THAT(verify(*a), HasSubstr("stored in plaintext"));
 }

@@ -21,8 +21,7 @@ struct ListedKek {
 // The configuration that an instance has accepted.
 struct InstanceKeys {
   std::string name;
-  bool legacy = false;  // it runs a release that knows only legacy keyrings
-  std::string intent;   // a digest of its prefixes and their first providers
+  std::string intent;  // a digest of its prefixes and their first providers
   std::vector<ListedKek> keys;
   friend bool operator==(const InstanceKeys&, const InstanceKeys&) = default;
 };

@@ -33,9 +33,7 @@ std::string retained_warning(const Keys& keys) {
 // was written with this configuration. The log's recovery reports unreadable data.
 std::set<std::string> find_unlisted(const ConfiguredKeys& configured, const Keys& previous,
                                     const Keyring& keyring, KeyringStore& store) {
-  if (keyring.epoch > 0 || keyring.seeds.empty() ||
-      std::ranges::any_of(store.peers(), &InstanceKeys::legacy))
-    return {};
+  if (keyring.epoch > 0 || keyring.seeds.empty()) return {};
   absl::StatusOr<Keys> keys = unwrap_keyring(configured, previous, keyring);
   if (!keys.ok() || keys->reencrypted()) return {};
   ScanResult scan_result;
@@ -51,7 +49,8 @@ KeyManager::KeyManager(KeyManagerOptions options, KeyManagerDeps deps)
       deps_(deps),
       refused_(deps.metrics.gauge("keelson_encryption_config_refused",
                                   "Whether the encryption configuration file was rejected and is "
-                                  "not applied (1) or not (0).")),
+                                  "not applied (1) or not (0).",
+                                  {}, {base::Vital::kEncryptionConfigRefused})),
       pending_(deps.metrics.gauge("keelson_encryption_pending",
                                   "Whether stored data awaits re-encryption to match the "
                                   "encryption configuration (1) or not (0).")),

@@ -60,15 +60,7 @@ class Reconciler {
 
   absl::StatusOr<Keys> run(const Keys& previous) {
     KEELSON_RETURN_IF_ERROR(unwrap_seeds(previous));
-    const auto legacy = std::ranges::find_if(options_.peers, &InstanceKeys::legacy);
-    if (keyring_.epoch == 0 && legacy != options_.peers.end()) {
-      postpone("keyring changes are postponed until instance " + legacy->name +
-               ", which runs an earlier release, is upgraded or stopped");
-      if (options_.rotate) return absl::FailedPreconditionError(postponed_);
-      rules_ = legacy_rules(configured_, keyring_);
-    } else {
-      KEELSON_RETURN_IF_ERROR(update());
-    }
+    KEELSON_RETURN_IF_ERROR(update());
     for (const SeedId id : unverified_) {
       KEELSON_RETURN_IF_ERROR(unwrap_any(configured_, stored(id)).status());
     }
@@ -107,7 +99,6 @@ class Reconciler {
     for (const InstanceKeys& peer : options_.peers) {
       if (peer.intent == intent) continue;
       unanimous_ = false;
-      if (peer.legacy) postpone("instance " + peer.name + " runs an earlier release: stop it");
       for (const PrefixEntry& entry : configured_.configuration.prefixes) {
         if (const Kek* key = configured_.first(entry); key != nullptr)
           postpone(base::error_text(check_peers_have(*key)));
@@ -253,15 +244,12 @@ class Reconciler {
   }
 
   void store_rules() {
-    // A legacy instance that was paused during the upgrade cannot append, but it still writes
-    // checkpoints by its own rules. Every row is checked again once it has stopped.
-    const bool trusted = std::ranges::none_of(options_.peers, &InstanceKeys::legacy);
     std::vector<WriteRule> rules;
     for (WriteRule& rule : rules_) {
       const WriteRule* outer = find_rule(rules, rule.prefix);
       if (rule.seed == SeedId() && (outer == nullptr || outer->seed == SeedId())) continue;
       const WriteRule* before = find_rule(keyring_.rules, rule.prefix);
-      rule.complete = trusted && rule.seed != SeedId() && before != nullptr && before->complete;
+      rule.complete = rule.seed != SeedId() && before != nullptr && before->complete;
       rules.push_back(std::move(rule));
     }
     // A rule that absorbs a longer prefix inherits the plaintext below it.

@@ -7,7 +7,6 @@
 //   - A new seed is used only if every live instance lists its primary KEK.
 //   - An encrypted prefix becomes plaintext only if `identity` is first for it.
 //   - While live instances disagree on the first providers, encryption is only ever added.
-//   - A legacy keyring stays as it is while an instance of an earlier release is live.
 //
 // Both functions may block on KMS plugins, and do no other I/O. Thread-safe.
 #pragma once
