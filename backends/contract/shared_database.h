@@ -18,6 +18,8 @@ class SharedDatabase {
   // The level of model::SettingsRequest that the log needs for its entries. The store raises the
   // setting at start and after each on_leadership().
   virtual uint64_t level() const = 0;
+  // Whether this process has bumped the revision because the database may have lost writes.
+  virtual bool has_bumped_revision() const = 0;
 
  protected:
   ~SharedDatabase() = default;

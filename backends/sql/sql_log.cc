@@ -8,6 +8,7 @@
 #include "backends/sql/log/notification_loop.h"
 #include "backends/sql/log/position_saver.h"
 #include "backends/sql/log/watchdog.h"
+#include "backends/sql/tables/older_instances.h"
 #include "backends/sql/tables/schema.h"
 
 namespace keelson::sql {
@@ -47,6 +48,7 @@ class SqlLog final : public backends::Log,
   backends::SharedDatabase* shared_database() override { return this; }
   std::vector<model::Member> live_members() override { return registry_.members(); }
   uint64_t level() const override { return encryption_.level(); }
+  bool has_bumped_revision() const override { return guard_.has_bumped(); }
 
   backends::Storage& storage() override { return *this; }
   std::shared_ptr<backends::ValueStore> values() override {
@@ -120,6 +122,7 @@ absl::StatusOr<std::unique_ptr<Session>> SqlLog::open_tables() {
   KEELSON_ASSIGN_OR_RETURN(const FoundStore found, find_store(*session));
   if (env_.options.admit) KEELSON_RETURN_IF_ERROR(env_.options.admit(found));
   KEELSON_RETURN_IF_ERROR(retry_conflicts([&] { return prepare_schema(*session, env_.random); }));
+  KEELSON_RETURN_IF_ERROR(refuse_older_instances(*database_, *session, env_.threads));
   if (found.kine_has_written())
     KEELSON_RETURN_IF_ERROR(retry_conflicts([&] { return disown_kine_table(*session); }));
   KEELSON_ASSIGN_OR_RETURN(cluster_, read_cluster_id(*session));

@@ -3,6 +3,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "backends/places/locate.h"
+#include "backends/sql/tables/older_instances.h"
 #include "backends/sql/tables/schema.h"
 #include "backends/sql/tables/server_record.h"
 #include "cli/commands/output.h"
@@ -46,6 +47,7 @@ absl::Status run_bump_revision(const FlagValues& flags) {
   KEELSON_ASSIGN_OR_RETURN(const int64_t version, sql::read_schema_version(*at.session));
   if (version == 0) return absl::NotFoundError(shown(store) + " has no Keelson tables");
   KEELSON_RETURN_IF_ERROR(sql::prepare_schema(*at.session, parts.random));
+  KEELSON_RETURN_IF_ERROR(sql::refuse_older_instances(*at.database, *at.session, parts.threads));
   KEELSON_ASSIGN_OR_RETURN(amount, sql::bump_revision(*at.session, amount));
   print_message(absl::StrCat("bumped the revision of ", shown(store), " by ", amount));
   return absl::OkStatus();

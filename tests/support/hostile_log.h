@@ -63,6 +63,7 @@ class HostileLog final : public backends::Log, public backends::SharedDatabase {
   }
   bool sole_writer() const override { return false; }
   uint64_t level() const override { return 0; }
+  bool has_bumped_revision() const override { return false; }
   absl::Status start(backends::LogListener& listener) override;
   backends::Identity identity() const override { return {options_.cluster, options_.member}; }
   void append(std::vector<backends::Proposal> proposals) override;

@@ -142,10 +142,8 @@ absl::StatusOr<LogReader::Reload> LogReader::deliver(Session& session, const Log
     backlog_.add(position_.next_index, plain_bytes);
     backlog_.trim(applied_);
   }
-  const bool bump = row.id.instance == kBumpInstance;
-  if (bump) deps_.guard.on_bump(row.id.counter);
-  // Older releases can load a checkpoint with a bump, but cannot apply one.
-  deps_.maintenance.add_log_bytes(bump ? env_.options.checkpoint_bytes : stored_bytes);
+  if (row.id.instance == kBumpInstance) deps_.guard.on_bump(row.id.counter);
+  deps_.maintenance.add_log_bytes(stored_bytes);
   return Reload::kNone;
 }
 

@@ -26,7 +26,8 @@ absl::StatusOr<bool> update_registration(Session& session, const InstanceRow& in
 absl::StatusOr<std::vector<InstanceRow>> read_instances(Session& session, int64_t max_age) {
   constexpr std::string_view kStatement =
       "SELECT coalesce(member, id), id, name, peer_urls, client_urls, level, key_ids, seq, "
-      "{now} - heartbeat, {now} FROM {s}instances WHERE {now} - heartbeat < $1 ORDER BY 1";
+      "{now} - heartbeat, {now}, heartbeat FROM {s}instances WHERE {now} - heartbeat < $1 "
+      "ORDER BY 1";
   std::vector<InstanceRow> instances;
   KEELSON_RETURN_IF_ERROR(session.execute(kStatement, {max_age}, [&](const Row& row) {
     instances.push_back({.id = row.integer(1),
@@ -37,6 +38,7 @@ absl::StatusOr<std::vector<InstanceRow>> read_instances(Session& session, int64_
                          .level = row.integer(5),
                          .key_status = std::string(row.null(6) ? "" : row.text(6)),
                          .seq = row.integer(7),
+                         .heartbeat = row.integer(10),
                          .heartbeat_age = row.integer(8),
                          .read_at = row.integer(9)});
   }));

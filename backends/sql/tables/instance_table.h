@@ -24,6 +24,7 @@ struct InstanceRow {
   std::string key_status;  // see key_status.h
   // Ignored by register_instance().
   int64_t seq = 0;  // the last batch that it has read
+  int64_t heartbeat = 0;
   int64_t heartbeat_age = 0;
   int64_t read_at = 0;  // the time at which the heartbeat had that age
 };

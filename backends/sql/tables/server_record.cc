@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <utility>
 
 #include "api/base/check.h"
 #include "api/base/status.h"
@@ -13,13 +14,12 @@
 #include "backends/sql/tables/log_check.h"
 #include "backends/sql/tables/log_table.h"
 #include "backends/state/engine/command_codec.h"
-#include "backends/state/engine/engine.h"
 
 namespace keelson::sql {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ServerRecord, server, data_directory, epoch,
                                                 created_at, changed_at, bumped, bumped_at, due_bump,
-                                                due_at, witnesses)
+                                                witnesses)
 
 namespace {
 
@@ -117,11 +117,7 @@ int64_t bump_amount(const ServerRecord& record, int64_t now) {
   return backends::kDefaultBump + kRevisionsPerMillisecond * age;
 }
 
-bool supports_bump(const InstanceRow& instance) {
-  return instance.level >= static_cast<int64_t>(engine::kRevisionBumpLevel);
-}
-
-absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record) {
+absl::Status append_bump(Session& session, int64_t amount, ServerRecord record) {
   KEELSON_CHECK(session.in_transaction(), "the bump and its record are atomic");
   KEELSON_CHECK(amount > 0, "a bump raises the revision");
   model::Command command;
@@ -130,7 +126,7 @@ absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record)
   engine::encode_command(command, /*request_id=*/0, entry);
   append_command(entry, commands);
   record.bumped += amount;
-  record.due_bump = record.due_at = 0;
+  record.due_bump = 0;
   record.witnesses.clear();
   KEELSON_ASSIGN_OR_RETURN(record.bumped_at, session.query_integer("SELECT {now}"));
   const Append batch{
@@ -146,19 +142,11 @@ absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount) {
     KEELSON_RETURN_IF_ERROR(lock_head(session));
     KEELSON_RETURN_IF_ERROR(Loader::open(session).status());
     KEELSON_RETURN_IF_ERROR(check_head(session));
-    KEELSON_ASSIGN_OR_RETURN(const std::vector<InstanceRow> live,
-                             read_instances(session, kLiveMilliseconds));
-    for (const InstanceRow& instance : live) {
-      if (supports_bump(instance)) continue;
-      return absl::FailedPreconditionError("instance " + instance.name +
-                                           " runs an older release, which cannot bump the "
-                                           "revision: upgrade it, or stop it and wait 10 s");
-    }
     KEELSON_ASSIGN_OR_RETURN(ServerRecord record, read_server_record(session));
     KEELSON_ASSIGN_OR_RETURN(const int64_t now, session.query_integer("SELECT {now}"));
     amount = std::max(amount == 0 ? bump_amount(record, now) : amount, record.due_bump);
     record.take_over(identity, {std::max(record.epoch + 1, now), now});
-    return append_bump(session, amount, record);
+    return append_bump(session, amount, std::move(record));
   });
   if (!status.ok()) return status;
   return amount;

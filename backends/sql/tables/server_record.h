@@ -37,7 +37,6 @@ struct ServerRecord {
   int64_t bumped_at = 0;
   // A bump that is due unless all `witnesses` soon confirm that they lost nothing.
   int64_t due_bump = 0;
-  int64_t due_at = 0;              // until when instances of 36914e7 wait for them
   std::vector<int64_t> witnesses;  // instances that have yet to confirm
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 
@@ -70,14 +69,12 @@ absl::Status update_recorded_identity(Session& session, const ServerIdentity& id
 
 // By how much to bump at the time `now`.
 int64_t bump_amount(const ServerRecord& record, int64_t now);
-// Whether the instance's release can apply a bump.
-bool supports_bump(const InstanceRow& instance);
 // Appends a bump to the log and writes `record` with it. REQUIRES: as write_server_record().
-absl::Status append_bump(Session& session, int64_t amount, ServerRecord& record);
+absl::Status append_bump(Session& session, int64_t amount, ServerRecord record);
 
-// For `keelson bump-revision`. FailedPrecondition if an instance of an older release is live.
-// It takes the server over with an epoch from the clock, which exceeds those that it cannot see.
-// Returns the amount, which is bump_amount() if `amount` is 0. REQUIRES: no open transaction.
+// For `keelson bump-revision`. It takes the server over with an epoch from the clock, which exceeds
+// those that it cannot see. Returns the amount, which is bump_amount() if `amount` is 0.
+// REQUIRES: no open transaction.
 absl::StatusOr<int64_t> bump_revision(Session& session, int64_t amount);
 
 }  // namespace keelson::sql

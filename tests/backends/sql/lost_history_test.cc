@@ -6,6 +6,7 @@
 
 #include "backends/contract/revision_bump.h"
 #include "backends/sql/tables/batch.h"
+#include "backends/sql/tables/bucket_rows.h"
 #include "backends/sql/tables/server_record.h"
 #include "tests/backends/sql/server_harness.h"
 #include "tests/support/status.h"
@@ -122,8 +123,12 @@ TEST_F(LostHistory, InstancesThatRememberNothingBumpOnce) {
   ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
   EXPECT_EQ(bumps_after_a_write(*start("a")), 0) << "the same server";
   fail_over({}, false);
-  EXPECT_EQ(bumps_after_a_write(*start("a")), 1);
+  auto first = start("a");
+  EXPECT_EQ(bumps_after_a_write(*first), 1);
+  EXPECT_TRUE(first->process->log->shared_database()->has_bumped_revision());
+  first.reset();
   const auto again = start("a");
+  EXPECT_FALSE(again->process->log->shared_database()->has_bumped_revision());
   EXPECT_EQ(bumps_after_a_write(*again), 1);
   EXPECT_EQ(again->get("key"), "key");
 }
@@ -202,7 +207,7 @@ TEST_F(LostHistory, ALostBumpIsExceeded) {
   EXPECT_EQ(bumps_after_a_write(*a), 4);
 }
 
-TEST_F(LostHistory, AnOlderReleaseThatIsOnlyInTheDumpDelaysNoBump) {
+TEST_F(LostHistory, AnOlderReleaseThatIsOnlyInTheDumpPreventsNoBump) {
   ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
   shared_.run("INSERT INTO instances VALUES (5, 'old', '', '', 2, NULL, 0, 1000, 5)");
   fail_over({}, false);
@@ -247,15 +252,16 @@ TEST(BumpAmount, ALaterRestoreLeadsHigherWhicheverDumpItLoads) {
   EXPECT_GT(sql::bump_amount(monday, 102 * kHour), restored.bumped + backends::kDefaultBump);
 }
 
-TEST_F(LostHistory, NoBumpIsWrittenWhileAnOlderReleaseIsLive) {
-  const auto a = start("a");
-  shared_.run("INSERT INTO instances VALUES (5, 'old', '', '', 2, NULL, 0, 9000000000000, 5)");
-  EXPECT_EQ(sql::bump_revision(*shared_.file->connect({}).value(), 1).status().code(),
-            absl::StatusCode::kFailedPrecondition);
-  fail_over({a.get()}, false);
-  EXPECT_EQ(bumps_after_a_write(*a), 0);
-  shared_.run("DELETE FROM instances WHERE id = 5");
-  EXPECT_TRUE(eventually([&] { return bumps_after_a_write(*a) == 1; }));
+TEST_F(LostHistory, ARecordWithTheDeadlineOfAnEarlierReleaseIsStillRead) {
+  ASSERT_EQ(start("a")->put("key"), model::Error::kNone);
+  const auto session = shared_.file->connect({}).value();
+  ASSERT_OK(session->transaction([&] {
+    return sql::put_row(*session, "server", "record",
+                        R"({"server":"x","due_bump":7,"due_at":9,"witnesses":[5]})");
+  }));
+  const sql::ServerRecord record = sql::read_server_record(*session).value();
+  EXPECT_EQ(record.due_bump, 7);
+  EXPECT_THAT(record.witnesses, testing::ElementsAre(5));
 }
 
 }  // namespace

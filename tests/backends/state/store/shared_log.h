@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <mutex>
 #include <string>
@@ -31,6 +32,7 @@ class SharedLog {
     }
     bool sole_writer() const override { return false; }
     uint64_t level() const override { return 0; }
+    bool has_bumped_revision() const override { return false; }
     absl::Status start(backends::LogListener& listener) override {
       std::scoped_lock lock(shared_.mutex_);
       listener_ = &listener;
@@ -41,7 +43,9 @@ class SharedLog {
     }
     backends::Identity identity() const override { return {ClusterId(0xc1), self_}; }
     void append(std::vector<backends::Proposal> proposals) override {
-      shared_.append(self_, std::move(proposals));
+      if (!refuses_) return shared_.append(self_, std::move(proposals));
+      for (const backends::Proposal& each : proposals)
+        listener_->on_failed({&each.id, 1}, backends::AppendFailure::kRefused);
     }
     void read_barrier(base::Done<backends::BarrierReply> done) override {
       backends::BarrierReply reply;
@@ -84,6 +88,7 @@ class SharedLog {
       lags_ = false;
       hand_out();
     }
+    void refuse_appends(bool refuses) { refuses_ = refuses; }
     void tell_leadership(bool progress) {
       std::scoped_lock lock(shared_.mutex_);
       listener_->on_leadership({progress ? self_ : MemberId(), progress, Term(1)});
@@ -122,6 +127,7 @@ class SharedLog {
     backends::LogListener* listener_ = nullptr;
     size_t next_ = 0;
     bool lags_ = false;
+    std::atomic<bool> refuses_ = false;
   };
 
   void append(MemberId from, std::vector<backends::Proposal> proposals) {
