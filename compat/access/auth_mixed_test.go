@@ -226,37 +226,32 @@ func TestKeelsonLeaderExpiresLeasesAndCompacts(t *testing.T) {
 	disableAndCompare(t, theirs, ours)
 }
 
-func TestForceDisableWaitsForEveryMember(t *testing.T) {
+func TestForceDisableOnOneMemberAppliesToAll(t *testing.T) {
 	t.Parallel()
 	etcd, keelson := startMixed(t)
 	theirs := dialStubs(t, etcd)
 	harness.Must(t, theirs.put(theirs.enable(), "k"))
-	ours := restart(t, keelson, "--force-disable-auth=3")
-	harness.Must(t, keelson.AwaitLog("waiting for all members", harness.Timeout))
-	ours.expectRejected()
 	theirs.expectRejected()
-
-	replaceByKeelson(t, etcd)
-	for _, c := range []*stubClient{restart(t, etcd, "--force-disable-auth=3"), ours} {
+	for _, c := range []*stubClient{restart(t, keelson, "--force-disable-auth=3"), theirs} {
 		harness.Eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
 	}
 }
 
-// One member has seen the value not match. The other ran etcd then, which does not keep that, and learns of it later.
+// Only one member has seen the value not match.
 func TestForceDisableIsIgnoredByTheWholeCluster(t *testing.T) {
 	t.Parallel()
-	etcd, keelson := startMixed(t)
-	restart(t, keelson, "--force-disable-auth=3") // at that revision, but not enabled yet
-	theirs := dialStubs(t, etcd)
-	harness.Must(t, theirs.put(theirs.enable(), "k"))
+	first, second := startMixed(t)
+	replaceByKeelson(t, first)
+	c := restart(t, first)
+	restart(t, second, "--force-disable-auth=3") // at that revision, but not enabled yet
+	harness.Must(t, c.put(c.enable(), "k"))
 
-	replaceByKeelson(t, etcd)
-	restart(t, etcd, "--force-disable-auth=3").expectRejected()
-	restart(t, keelson, "--force-disable-auth=3").expectRejected()
-	for _, member := range []*harness.Server{etcd, keelson} {
-		harness.Must(t, member.AwaitLog("restart all members with --force-disable-auth=1000000003", harness.Timeout))
+	restart(t, first, "--force-disable-auth=3").expectRejected()
+	c = restart(t, second, "--force-disable-auth=3")
+	c.expectRejected()
+	for _, member := range []*harness.Server{first, second} {
+		harness.Must(t, member.AwaitLog("restart one member with --force-disable-auth=1000000003", harness.Timeout))
 	}
-	restart(t, etcd, "--force-disable-auth=1000000003").expectRejected()
-	c := restart(t, keelson, "--force-disable-auth=1000000003")
+	restart(t, first, "--force-disable-auth=1000000003")
 	harness.Eventually(t, func() error { return c.hasKeys(c.anonymous, "k") })
 }

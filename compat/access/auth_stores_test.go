@@ -180,7 +180,7 @@ func TestForgottenForceDisableStaysIgnored(t *testing.T) {
 			// A copy has only the checkpoint to know it from.
 			server = migrateTo(t, storeOf(server), kind, "authentication stays enabled")
 			restart(t, server, forgotten).expectRejected()
-			requireText(t, server.Log(), "restart all members with "+substitute)
+			requireText(t, server.Log(), "restart one member with "+substitute)
 			harness.Must(t, server.Stop())
 			c = restart(t, server, substitute)
 			harness.Must(t, c.hasKeys(c.anonymous, "k"))

@@ -245,7 +245,6 @@ void Applier::apply_entry(Work& work, base::MonotonicTime& now) {
   }
   if (std::holds_alternative<model::LeaseRevokeRequest>(command.body)) lease_revoked_ = true;
   if (std::holds_alternative<model::MembershipChange>(command.body)) members_changed_ = true;
-  if (!command.caller.user.empty()) deps_.auth.on_applied(command, now);
   if (work.pending.done) queue_response(work, std::move(applied), now);
 }
 

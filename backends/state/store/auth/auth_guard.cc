@@ -1,24 +1,16 @@
 #include "backends/state/store/auth/auth_guard.h"
 
-#include <algorithm>
 #include <chrono>
-#include <string_view>
+#include <string>
 #include <utility>
-#include <variant>
 
-#include "api/base/bytes.h"
 #include "api/model/auth.h"
 #include "backends/contract/formats/auth_rows.h"
 
 namespace keelson::store {
 namespace {
 
-// An announcement is an Alarm GET for the announcing member. Its header has this user, and the
-// flag's value as the auth revision.
-constexpr std::string_view kAnnouncer = "keelson --force-disable-auth";
-constexpr base::Duration kAnnouncementInterval = std::chrono::seconds(1);
-constexpr base::Duration kAnnouncementLifetime = std::chrono::seconds(3);
-constexpr base::Duration kReconnectTimeout = std::chrono::seconds(10);
+constexpr base::Duration kFlagRetryInterval = std::chrono::seconds(1);
 // The auth revision plus a multiple of this matches too, for when the store ignores the former.
 constexpr uint64_t kValueStep = 1'000'000'000;
 
@@ -58,8 +50,8 @@ bool AuthGuard::on_caught_up() {
     on_change(status_);
     tick();
   }
-  // So a sole member has disabled auth, and an ignored value is in the log, before the first
-  // client's request. A database that rejects writes does not keep the instance from starting.
+  // So auth is disabled, or an ignored value is in the log, before the first client's request.
+  // A database that rejects writes does not keep the instance from starting.
   return has_outcome_ || !(disabling() || must_record_value());
 }
 
@@ -69,20 +61,7 @@ void AuthGuard::on_change(const engine::AuthStatus& status) {
     flag_ = Flag::kIgnored;
   status_ = status;
   log_due_ = log_due_ || disabling();
-  // With unchecked writes all members apply anonymous requests, so a rolling upgrade keeps serving.
-  deps_.authorizer.publish(status, status.enabled && !(disabling() && status.unchecked_writes));
-}
-
-void AuthGuard::on_applied(const model::Command& command, base::MonotonicTime now) {
-  const auto* alarm = std::get_if<model::AlarmRequest>(&command.body);
-  if (alarm == nullptr || command.caller.user != kAnnouncer) return;
-  const uint64_t value = command.caller.auth_revision;
-  if (disabling() && announced_ && value == env_.options.force_disable_auth) {
-    last_announcement_[alarm->member] = now;
-  } else if (flag_ == Flag::kIgnored && deps_.slot.applied().ignores_force_disable(value)) {
-    // The announcer ran etcd or an older release when the value was recorded.
-    record_again_ = value;
-  }
+  deps_.authorizer.publish(status);
 }
 
 void AuthGuard::log_state() {
@@ -91,8 +70,7 @@ void AuthGuard::log_state() {
     KEELSON_LOG(logger, kWarn, "disabled authentication", {"auth-revision", status_.revision});
   } else if (disabling()) {
     KEELSON_LOG(logger, kWarn, "disabling authentication because of --force-disable-auth",
-                {"auth-revision", status_.revision},
-                {"serving-anonymous-clients", status_.unchecked_writes});
+                {"auth-revision", status_.revision});
   } else {
     KEELSON_LOG(logger, kInfo, "enabled authentication", {"auth-revision", status_.revision});
   }
@@ -102,7 +80,7 @@ void AuthGuard::log_ignored() {
   uint64_t next = status_.revision;
   while (status_.enabled && !matches(next)) next += kValueStep;
   const std::string action =
-      status_.enabled ? "remove the flag; or, to disable authentication, restart all members with "
+      status_.enabled ? "remove the flag; or, to disable authentication, restart one member with "
                         "--force-disable-auth=" +
                             std::to_string(next)
                       : "remove the flag; authentication is not enabled";
@@ -111,33 +89,15 @@ void AuthGuard::log_ignored() {
               {"action", action});
 }
 
-// The IDs of the members that are not known to run with the flag.
-std::vector<std::string> AuthGuard::missing_members(base::MonotonicTime now) {
-  const std::vector<model::Member> members = deps_.member.members(deps_.slot.applied());
-  std::erase_if(last_announcement_,
-                [now](const auto& each) { return now - each.second > kAnnouncementLifetime; });
-  std::vector<std::string> missing;
-  for (const model::Member& member : members) {
-    if (member.id == deps_.member.id() || last_announcement_.contains(member.id)) continue;
-    missing.push_back(base::hex_id(member.id.value()));
-  }
-  return missing;
-}
-
-// An announcement, or AuthDisable once no member's is missing.
-model::Command AuthGuard::next_disabling_step(base::MonotonicTime now) {
-  const std::vector<std::string> missing = missing_members(now);
-  // A follower's member list can be out of date until its own announcement has come back.
-  if (missing.empty() && (announced_ || deps_.log_state.leader().is_leader)) {
+// The entry that disables auth, or the one that records the flag's value as ignored.
+model::Command AuthGuard::flag_command() const {
+  if (disabling()) {
     return make_command(model::AuthRequest{model::AuthRequest::Kind::kDisable, {}},
                         deps_.authorizer.server_caller());
   }
-  if (std::exchange(logged_missing_, missing) != missing) {
-    KEELSON_LOG(env_.logger, kWarn, "waiting for all members to run with --force-disable-auth",
-                {"missing-member-ids", missing});
-  }
   return make_command(model::AlarmRequest{model::AlarmAction::kGet, deps_.member.id()},
-                      {.user = kAnnouncer, .auth_revision = env_.options.force_disable_auth});
+                      {.user = backends::kIgnoreForceDisableUser,
+                       .auth_revision = env_.options.force_disable_auth});
 }
 
 void AuthGuard::tick() {
@@ -149,31 +109,13 @@ void AuthGuard::tick() {
     log_ignored();
   }
   if (std::exchange(log_due_, false)) log_state();
-  if (!disabling() && !must_record_value() && record_again_ == 0) return;
+  if (!disabling() && !must_record_value()) return;
+  if (!deps_.log_state.leader().has_leader()) return;
   const base::MonotonicTime now = env_.clock.now();
-  if (!deps_.log_state.leader().has_leader()) {
-    // A database outage expires all heartbeats, also those of instances that still run.
-    if (deps_.member.leaderless() && !logged_missing_.empty())
-      next_proposal_ = now + kReconnectTimeout;
-    return;
-  }
   if (now < next_proposal_) return;
-  next_proposal_ = now + kAnnouncementInterval;
-  model::Command command;
-  if (disabling()) {
-    command = next_disabling_step(now);
-  } else {
-    command.body = model::AlarmRequest{model::AlarmAction::kGet, deps_.member.id()};
-    command.caller = {
-        .user = backends::kIgnoreForceDisableUser,
-        .auth_revision = must_record_value() ? value : std::exchange(record_again_, 0)};
-  }
-  const bool announces = command.caller.user == kAnnouncer;
+  next_proposal_ = now + kFlagRetryInterval;
   // A later tick repeats what has failed.
-  deps_.proposer.propose(std::move(command), [this, announces](const model::Reply& reply) {
-    if (announces && reply.error == model::Error::kNone) announced_ = true;
-    has_outcome_ = true;
-  });
+  deps_.proposer.propose(flag_command(), [this](const model::Reply&) { has_outcome_ = true; });
 }
 
 }  // namespace keelson::store

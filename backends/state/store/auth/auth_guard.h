@@ -1,20 +1,13 @@
 // Follows the applied auth state: decides for the Authorizer whether clients must authenticate, and
 // carries out --force-disable-auth.
 //
-// That flag is armed only if its value matches when the member has caught up at start. Otherwise
-// the value goes into the replicated state, and never matches again
-// (backends/contract/formats/auth_rows.h).
-//
-// An armed flag proposes AuthDisable, an entry that stops release 90ca7ac. So each member first
-// announces it in the log, by an entry that changes nothing in any release or in etcd, and
-// AuthDisable follows once all members have done so recently.
+// That flag is armed only if its value matches when the member has caught up at start. The member
+// then proposes AuthDisable, which applies to all members. Otherwise the value goes into the
+// replicated state, and never matches again (backends/contract/formats/auth_rows.h).
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <map>
-#include <string>
-#include <vector>
 
 #include "api/base/clock.h"
 #include "backends/state/engine/engine.h"
@@ -50,8 +43,6 @@ class AuthGuard {
     if (status != status_) [[unlikely]]
       on_change(status);
   }
-  // Call it for each applied command that names a user.
-  void on_applied(const model::Command& command, base::MonotonicTime now) KEELSON_APPLY_LOCKED;
   // Logs a change of the state, and proposes what is due. Call it at least once a second.
   void tick() KEELSON_APPLY_LOCKED;
 
@@ -64,21 +55,14 @@ class AuthGuard {
   bool disabling() const KEELSON_APPLY_LOCKED { return flag_ == Flag::kArmed; }
   bool matches(uint64_t value) const KEELSON_APPLY_LOCKED;
   bool must_record_value() const KEELSON_APPLY_LOCKED;
-  model::Command next_disabling_step(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
-  std::vector<std::string> missing_members(base::MonotonicTime now) KEELSON_APPLY_LOCKED;
+  model::Command flag_command() const KEELSON_APPLY_LOCKED;
 
   const Environment env_;
   const Dependencies deps_;
-  // An announcement of this process was applied, so those that follow are not from an old run.
-  std::atomic<bool> announced_{false};
   std::atomic<bool> has_outcome_{false};  // of any proposal for the flag
   Flag flag_ ABSL_GUARDED_BY(apply_lock) = Flag::kUndecided;
-  uint64_t record_again_ ABSL_GUARDED_BY(apply_lock) =
-      0;  // an ignored value that another member announces
   engine::AuthStatus status_ ABSL_GUARDED_BY(apply_lock);
   bool log_due_ ABSL_GUARDED_BY(apply_lock) = false;
-  std::map<MemberId, base::MonotonicTime> last_announcement_ ABSL_GUARDED_BY(apply_lock);
-  std::vector<std::string> logged_missing_ ABSL_GUARDED_BY(apply_lock);
   base::MonotonicTime next_proposal_ ABSL_GUARDED_BY(apply_lock);
 };
 

@@ -9,7 +9,6 @@
 #include <atomic>
 #include <cstdint>
 
-#include "api/base/check.h"
 #include "api/model/auth.h"
 #include "backends/state/engine/engine.h"
 #include "backends/state/store/apply/apply_lock.h"
@@ -23,12 +22,11 @@ class Authorizer {
   Authorizer(model::SimpleTokens* tokens, const LogState& log_state)
       : tokens_(tokens), log_state_(log_state) {}
 
-  void publish(const engine::AuthStatus& status, bool required) KEELSON_APPLY_LOCKED {
-    KEELSON_CHECK(status.enabled || !required, "only enabled auth is required");
+  void publish(const engine::AuthStatus& status) KEELSON_APPLY_LOCKED {
     enabled_revision_ = status.enabled ? status.revision : 0;
     revision_ = status.revision;
     unchecked_writes_ = status.unchecked_writes;
-    required_ = required;  // last, so that a reader who sees it also sees the revision
+    required_ = status.enabled;  // last, so that a reader who sees it also sees the revision
   }
 
   bool required() const { return required_; }  // clients must authenticate

@@ -43,47 +43,59 @@ TEST(AuthGuard, RejectsRequestsThatALaggingMemberAdmitted) {
   EXPECT_TRUE(member.store().auth_required());
 }
 
-TEST(AuthGuard, WritesNoAuthEntryWhileAMemberLacksTheFlag) {
+StoreOptions with_force_disable(uint64_t value) {
+  StoreOptions options = plain_options();
+  options.force_disable_auth = value;
+  return options;
+}
+
+// An Alarm GET that names a value of --force-disable-auth.
+model::Command flag_entry(std::string_view user, uint64_t value) {
+  model::Command command = command_of(model::AlarmRequest{model::AlarmAction::kGet, MemberId(1)});
+  command.caller = {.user = user, .auth_revision = value};
+  return command;
+}
+
+TEST(AuthGuard, TheFirstMemberWithTheFlagDisablesAuthForAll) {
   SharedLog shared;
   enable_auth(shared);
-  SharedLog::Process old_log(shared, MemberId(1)), new_log(shared, MemberId(2));
-  StoreOptions options = plain_options();
-  options.force_disable_auth = 3;
-  Harness without_flag(old_log), with_flag(new_log, options);
+  SharedLog::Process first_log(shared, MemberId(1)), second_log(shared, MemberId(2));
+  Harness without_flag(first_log), with_flag(second_log, with_force_disable(3));
   without_flag.start();
+  EXPECT_TRUE(without_flag.store().auth_required());
   with_flag.start();
-  const auto pass_time = [&] {
-    with_flag.clock.advance(std::chrono::seconds(1));
-    with_flag.turn();
-  };
-  Harness::eventually([&] {
-    pass_time();
-    return shared.count<model::AlarmRequest>() >= 5;
-  });
-  EXPECT_EQ(shared.count<model::AuthRequest>(), 3);
-  EXPECT_TRUE(with_flag.store().auth_required());
-  without_flag.running->stop();
-  Harness::eventually([&] {
-    pass_time();
-    return !with_flag.store().auth_required();
-  });
+  EXPECT_FALSE(with_flag.store().auth_required());
+  Harness::eventually([&] { return !without_flag.store().auth_required(); });
+  EXPECT_EQ(without_flag.put("k", "v").error, Error::kNone);
+  EXPECT_EQ(shared.count<model::AuthRequest>(), 4);
+  EXPECT_EQ(shared.count<model::AlarmRequest>(), 0);
+}
+
+// Releases up to 0.6.0 wrote them while they waited for the other members.
+TEST(AuthGuard, StoredAnnouncementsChangeNothing) {
+  SharedLog shared;
+  enable_auth(shared);
+  shared.append_command(flag_entry("keelson --force-disable-auth", 3));
+  SharedLog::Process first_log(shared, MemberId(1)), second_log(shared, MemberId(2));
+  Harness without_flag(first_log), with_flag(second_log, with_force_disable(3));
+  without_flag.start();
+  EXPECT_EQ(without_flag.put("k", "v").error, Error::kUserEmpty);
+  with_flag.start();
   EXPECT_EQ(with_flag.put("k", "v").error, Error::kNone);
 }
 
-// The instance that recorded the value had started earlier, but could not write at first.
+// The instance that recorded the value had started earlier. Neither could write at first.
 TEST(AuthGuard, DisarmsWhenAnotherInstanceHasSeenTheValueNotMatch) {
   SharedLog shared;
   enable_auth(shared);
   SharedLog::Process other_log(shared, MemberId(1)), armed_log(shared, MemberId(2));
-  StoreOptions options = plain_options();
-  options.force_disable_auth = 3;
-  Harness other(other_log), armed(armed_log, options);
+  Harness other(other_log), armed(armed_log, with_force_disable(3));
   other.start();
+  armed_log.refuse_appends(true);
   armed.start();
-  model::Command record = command_of(model::AlarmRequest{model::AlarmAction::kGet, MemberId(1)});
-  record.caller = {.user = backends::kIgnoreForceDisableUser, .auth_revision = 3};
-  shared.append_command(record);
-  other.running->stop();
+  shared.append_command(flag_entry(backends::kIgnoreForceDisableUser, 3));
+  armed.turn();
+  armed_log.refuse_appends(false);
   for (int i = 0; i < 5; ++i) {
     armed.clock.advance(std::chrono::seconds(1));
     armed.turn();
@@ -92,32 +104,20 @@ TEST(AuthGuard, DisarmsWhenAnotherInstanceHasSeenTheValueNotMatch) {
   EXPECT_TRUE(armed.store().auth_required());
 }
 
-TEST(AuthGuard, WaitsForInstancesToReconnectAfterADatabaseOutage) {
+TEST(AuthGuard, DisablesAuthOnceTheDatabaseTakesWritesAgain) {
   SharedLog shared;
   enable_auth(shared);
-  SharedLog::Process old_log(shared, MemberId(1)), new_log(shared, MemberId(2));
-  StoreOptions options = plain_options();
-  options.force_disable_auth = 3;
-  Harness without_flag(old_log), with_flag(new_log, options);
-  without_flag.start();
-  with_flag.start();
-  const auto pass_time = [&] {
-    with_flag.clock.advance(std::chrono::seconds(1));
-    with_flag.turn();
-  };
+  SharedLog::Process other_log(shared, MemberId(1)), armed_log(shared, MemberId(2));
+  Harness other(other_log), armed(armed_log, with_force_disable(3));
+  other.start();
+  armed_log.refuse_appends(true);
+  armed.start();
+  EXPECT_TRUE(armed.store().auth_required());
+  armed_log.refuse_appends(false);
   Harness::eventually([&] {
-    pass_time();
-    return shared.count<model::AlarmRequest>() >= 2;
-  });
-  new_log.tell_leadership(false);
-  for (int i = 0; i < 3; ++i) pass_time();
-  without_flag.running->stop();  // as if its heartbeat had expired
-  new_log.tell_leadership(true);
-  for (int i = 0; i < 5; ++i) pass_time();
-  EXPECT_EQ(shared.count<model::AuthRequest>(), 3);
-  Harness::eventually([&] {
-    pass_time();
-    return !with_flag.store().auth_required();
+    armed.clock.advance(std::chrono::seconds(1));
+    armed.turn();
+    return !armed.store().auth_required();
   });
 }
 
