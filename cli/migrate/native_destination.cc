@@ -91,6 +91,7 @@ class NativeDestination final : public Destination {
   Outgoing::Own own() const {
     Outgoing::Own out;
     out.index = Index(plan_.members.size());
+    out.starts_log = true;
     std::string voters;
     for (const model::Member& member : plan_.members) {
       out.members[base::hex_id(member.id.value())] = backends::member_to_json(member);

@@ -78,13 +78,10 @@ void Outgoing::meta(const RowVisitor& visit) const {
   });
   rows["consistent_index"] = be64(own_.index.value());
   rows["term"] = be64(own_.term.value());
-  // A new data directory, like new SQL tables, has no etcd member that logs rejected writes. But an
-  // operator may still start release 90ca7ac on it, and what that acknowledges must survive.
+  // The new log is empty, so it holds no acknowledged write without a user.
   const std::string unchecked(backends::kUncheckedWritesKey);
   rows.erase(unchecked);
-  if (!own_.members.empty() && backends::auth_enabled(state_)) {
-    rows[unchecked] = backends::unchecked_writes_value(own_.index);
-  }
+  if (own_.starts_log && backends::auth_enabled(state_)) rows[unchecked] = backends::kWritesChecked;
   rows.erase("confState");
   if (!own_.conf_state.empty()) rows["confState"] = own_.conf_state;
   give(rows, visit);

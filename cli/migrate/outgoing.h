@@ -21,6 +21,7 @@ class Outgoing final : public backends::CheckpointSource {
     std::string conf_state;                      // of meta; "" without members
     // What only logs of ours keep stays: settings, and renewals of leases.
     bool extensions = false;
+    bool starts_log = false;  // a log will follow the rows, unlike those of a snapshot
   };
   Outgoing(const backends::CheckpointSource& state, Own own)
       : state_(state), own_(std::move(own)) {}

@@ -36,6 +36,7 @@ class SqlDestination final : public Destination {
     Outgoing::Own own;
     own.index = std::max(own.index, rows->index());
     own.extensions = true;
+    own.starts_log = true;
     Outgoing outgoing(*rows, std::move(own));
     outgoing.tell(progress, static_cast<uint64_t>(state.engine().live_row_bytes()));
     KEELSON_RETURN_IF_ERROR(claim_.begin_write());

@@ -34,6 +34,7 @@ inline constexpr std::string_view kIgnoreForceDisableUser = "keelson --force-dis
 // Of bucket `meta`, where it sorts last; only while auth is enabled. Without the row, writes are
 // checked in a Raft log and unchecked in an SQL log, to which no etcd writes.
 inline constexpr std::string_view kUncheckedWritesKey = "uncheckedWrites";
+inline constexpr std::string_view kWritesChecked = "no";
 
 // The value that means yes; any other means no. It names the checkpoint's index so that it expires
 // when etcd, which keeps unknown rows, applies an entry to the file.

@@ -28,7 +28,7 @@ TEST(Endpoints, KindsAndPlaces) {
   };
   for (const auto& each : cases) {
     Endpoint found;
-    EXPECT_OK(migrate::parse(each.text, found)) << each.text;
+    EXPECT_OK(places::parse(each.text, found)) << each.text;
     EXPECT_EQ(found, (Endpoint{each.kind, each.place})) << each.text;
   }
 }
@@ -40,11 +40,11 @@ TEST(Endpoints, WhatIsNone) {
       "kine-postgres:, kine-mysql:, "
       "etcd:";
   for (const char* text : {"", "a", "/a/b", "nats://u:secret@db", "http://a:2379"}) {
-    EXPECT_EQ(migrate::parse(text, found), absl::InvalidArgumentError(none)) << text;
+    EXPECT_EQ(places::parse(text, found), absl::InvalidArgumentError(none)) << text;
   }
-  EXPECT_EQ(migrate::parse("sqlite:", found),
+  EXPECT_EQ(places::parse("sqlite:", found),
             absl::InvalidArgumentError("missing path or address after sqlite:"));
-  EXPECT_EQ(migrate::parse("native://", found),
+  EXPECT_EQ(places::parse("native://", found),
             absl::InvalidArgumentError("missing path or address after native:"));
 }
 

@@ -47,8 +47,8 @@ class Failures : public testing::Test {
   std::string migrate_on(base::FileSystem& disk, const std::string& from, const std::string& to,
                          migrate::Report& report) {
     migrate::Options options;
-    EXPECT_OK(migrate::parse(from, options.from));
-    EXPECT_OK(migrate::parse(to, options.to));
+    EXPECT_OK(places::parse(from, options.from));
+    EXPECT_OK(places::parse(to, options.to));
     options.member = {"m1", {"http://localhost:2380"}, "t"};
     return error_message(migrate::migrate(options, shop_.parts(disk), {}, report));
   }

@@ -40,7 +40,7 @@ struct Workshop : Machine {
   migrate::Endpoint at(const std::string& text) const {
     const size_t colon = text.find(':');
     migrate::Endpoint out;
-    EXPECT_OK(migrate::parse(text.substr(0, colon + 1) + path(text.substr(colon + 1)), out));
+    EXPECT_OK(places::parse(text.substr(0, colon + 1) + path(text.substr(colon + 1)), out));
     return out;
   }
   std::string migrate(const std::string& from, const std::string& to) {
