@@ -87,8 +87,8 @@ std::vector<SettingProblem> unsupported_problems(const ServerSettings& server) {
 std::vector<SettingProblem> write_problems(const ServerSettings& server, size_t max_request_bytes) {
   constexpr size_t kMiB = size_t{1} << 20;
   std::vector<SettingProblem> out = unsupported_problems(server);
-  // Base64 adds a third to a batch, but an earlier release on the same database can double it.
-  const size_t needed_mib = 2 * (sql::kBatchBytes + max_request_bytes) / kMiB + 2;
+  // Base64 adds a third to a batch.
+  const size_t needed_mib = (sql::kBatchBytes + max_request_bytes) * 4 / 3 / kMiB + 2;
   const int64_t packet = server.number("max_allowed_packet");
   if (packet < static_cast<int64_t>(needed_mib * kMiB)) {
     out.push_back(

@@ -109,7 +109,7 @@ func TestMySQLRefusalsNameTheSetting(t *testing.T) {
 	for _, c := range []struct{ name, bad, good, wanted string }{
 		{"innodb_flush_log_at_trx_commit", "2", "1", "set innodb_flush_log_at_trx_commit=1"},
 		{"sync_binlog", "0", "1", "set sync_binlog=1"},
-		{"max_allowed_packet", "4194304", "16777216", "set max_allowed_packet=13M"},
+		{"max_allowed_packet", "4194304", "16777216", "set max_allowed_packet=9M"},
 		{"binlog_format", "STATEMENT", "ROW", "set binlog_format=ROW"},
 		{"read_only", "ON", "OFF", "it is a replica"},
 	} {
@@ -117,7 +117,7 @@ func TestMySQLRefusalsNameTheSetting(t *testing.T) {
 		expect(url, c.wanted)
 		harness.MustValue(server.Exec("mysql", fmt.Sprintf("SET GLOBAL %s = %s", c.name, c.good)))(t)
 	}
-	expect(url, "set max_allowed_packet=30M", "--max-request-bytes=10485760")
+	expect(url, "set max_allowed_packet=20M", "--max-request-bytes=10485760")
 	expect(strings.Replace(url, "s3cret", "s3cret2", 1), "Access denied")
 	expect(harness.MySQLURL("kmissing", server.Port), "Unknown database")
 	harness.MustValue(server.Exec(harness.DatabaseOf(url), "CREATE TABLE kine (id INT)"))(t)
@@ -180,7 +180,7 @@ func TestMySQLVerifiesTheCertificateAtLocalhost(t *testing.T) {
 func TestMySQLWithUnusualDefaults(t *testing.T) {
 	t.Parallel()
 	server := harness.StartMySQL(t, "--sql-mode=ANSI,NO_BACKSLASH_ESCAPES", "--autocommit=0", "--default-storage-engine=MyISAM",
-		"--transaction-isolation=SERIALIZABLE", "--max-allowed-packet=13M", "--completion-type=CHAIN")
+		"--transaction-isolation=SERIALIZABLE", "--max-allowed-packet=9M", "--completion-type=CHAIN")
 	c := emptyCluster(t, server, harness.MustValue(server.CreateDatabase())(t))
 	c.grow(1)
 	value := strings.Repeat("\x00'\\\n", 1_500_000/4)

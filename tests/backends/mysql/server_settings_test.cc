@@ -10,7 +10,7 @@ namespace {
 
 // What a start says about an otherwise suitable server.
 std::string refusal_of(mysql::ServerSettings server) {
-  server.values["max_allowed_packet"] = std::to_string(13 << 20);
+  server.values["max_allowed_packet"] = std::to_string(9 << 20);
   std::string text;
   for (const auto& problem : mysql::write_problems(server, 3 << 19)) text += problem.summary;
   EXPECT_EQ(mysql::unsupported_problems(server).empty(), text.empty());
