@@ -33,7 +33,6 @@ var still = map[string]string{
 	"keelson_database_reclaimed_bytes_total":       "the file stays below its slack; compat/scale fills one",
 	"keelson_database_repairs_total":               "the file is intact; compat/cluster damages some",
 	"keelson_memory_reserved_bytes":                "no response is large",
-	"keelson_scheduler_paced_bytes_total":          "remains for released dashboards; 0",
 	"keelson_build_info":                           "set at start",
 	"keelson_memory_limit_bytes":                   "set at start",
 	"os_fd_limit":                                  "set at start",

@@ -206,7 +206,7 @@ func again(t *testing.T, s *harness.Server) {
 	harness.Must(t, s.Restart())
 }
 
-// TestNames finds every flag, path and metric of a release in the built server.
+// TestNames finds every flag, path and metric of the last release in the built server.
 func TestNames(t *testing.T) {
 	binary, err := harness.KeelsonBinary()
 	harness.Must(t, err)

@@ -63,8 +63,6 @@ Scheduler::Scheduler(const Options& options, const base::Runtime& runtime)
       gets_(small_requests("get", options), {clock_, runtime.metrics, post_to(dispatcher_)}),
       lists_(lists(options), {clock_, runtime.metrics, post_to(list_readers_)}) {
   KEELSON_CHECK(options.cores > 0, "the options are complete");
-  runtime.metrics.counter("keelson_scheduler_paced_bytes_total",
-                          "Always 0. It remains for dashboards of earlier releases.");
 }
 
 Ticket Scheduler::try_start(CallerId caller, const Work& work) {
