@@ -70,6 +70,11 @@ void append_sample(std::string& out, std::string_view name, std::string_view suf
   out.push_back('\n');
 }
 
+double upper_bound_of(const Histogram& histogram, size_t bucket) {
+  const std::vector<double>& bounds = histogram.bounds();
+  return bucket < bounds.size() ? bounds[bucket] : std::numeric_limits<double>::infinity();
+}
+
 void append_histogram(std::string& out, std::string_view name, const Labels& labels,
                       const Histogram& histogram) {
   uint64_t count = 0;
@@ -77,8 +82,7 @@ void append_histogram(std::string& out, std::string_view name, const Labels& lab
   for (size_t i = 0; i <= histogram.bounds().size(); ++i) {
     count += histogram.bucket(i);
     le.clear();
-    append_number(le, i < histogram.bounds().size() ? histogram.bounds()[i]
-                                                    : std::numeric_limits<double>::infinity());
+    append_number(le, upper_bound_of(histogram, i));
     out.append(name).append("_bucket");
     append_labels(out, labels, le);
     out.push_back(' ');
@@ -169,33 +173,36 @@ Registry::Family& Registry::family(std::string_view name, std::string_view help,
 }
 
 Registry::Series& Registry::add(std::string_view name, std::string_view help, Type type,
-                                Labels labels) {
+                                Labels labels, Vital vital) {
   Family& in = family(name, help, type);
   KEELSON_CHECK(!in.read_all, "one way to read a family");
   std::sort(labels.begin(), labels.end());
-  return in.series[std::move(labels)];
+  Series& series = in.series[std::move(labels)];
+  if (vital.kind != Vital::kNone) series.vital = vital;
+  return series;
 }
 
-Counter& Registry::counter(std::string_view name, std::string_view help, Labels labels) {
+Counter& Registry::counter(std::string_view name, std::string_view help, Labels labels,
+                           Vital vital) {
   const Lock lock(mutex_);
-  Series& series = add(name, help, Type::kCounter, std::move(labels));
+  Series& series = add(name, help, Type::kCounter, std::move(labels), vital);
   KEELSON_CHECK(!series.read, "one way to read a series");
   if (!series.counter) series.counter = &counters_.emplace_back();
   return *series.counter;
 }
 
-Gauge& Registry::gauge(std::string_view name, std::string_view help, Labels labels) {
+Gauge& Registry::gauge(std::string_view name, std::string_view help, Labels labels, Vital vital) {
   const Lock lock(mutex_);
-  Series& series = add(name, help, Type::kGauge, std::move(labels));
+  Series& series = add(name, help, Type::kGauge, std::move(labels), vital);
   KEELSON_CHECK(!series.read, "one way to read a series");
   if (!series.gauge) series.gauge = &gauges_.emplace_back();
   return *series.gauge;
 }
 
 Histogram& Registry::histogram(std::string_view name, std::string_view help,
-                               std::vector<double> bounds, Labels labels) {
+                               std::vector<double> bounds, Labels labels, Vital vital) {
   const Lock lock(mutex_);
-  Series& series = add(name, help, Type::kHistogram, std::move(labels));
+  Series& series = add(name, help, Type::kHistogram, std::move(labels), vital);
   if (!series.histogram) series.histogram = &histograms_.emplace_back(std::move(bounds));
   return *series.histogram;
 }
@@ -203,9 +210,17 @@ Histogram& Registry::histogram(std::string_view name, std::string_view help,
 void Registry::computed(std::string_view name, std::string_view help, bool as_counter,
                         std::function<double()> read, Labels labels) {
   const Lock lock(mutex_);
-  Series& series = add(name, help, as_counter ? Type::kCounter : Type::kGauge, std::move(labels));
+  Series& series =
+      add(name, help, as_counter ? Type::kCounter : Type::kGauge, std::move(labels), {});
   KEELSON_CHECK(!series.read && !series.counter && !series.gauge, "one way to read a series");
   series.read = std::move(read);
+}
+
+void Registry::computed_gauge(std::string_view name, std::string_view help,
+                              std::function<double()> read, Vital vital) {
+  computed(name, help, false, std::move(read));
+  const Lock lock(mutex_);
+  add(name, help, Type::kGauge, {}, vital);
 }
 
 void Registry::computed_family(std::string_view name, std::string_view help,
@@ -216,16 +231,19 @@ void Registry::computed_family(std::string_view name, std::string_view help,
   in.read_all = std::move(read);
 }
 
+double Registry::Series::number() const {
+  KEELSON_CHECK(histogram == nullptr, "a histogram is not one number");
+  if (read) return read();
+  return counter ? static_cast<double>(counter->value()) : static_cast<double>(gauge->value());
+}
+
 void Registry::show(const std::string& name, const Labels& labels, const Series& series,
                     std::string& out) {
   if (series.histogram) {
     append_histogram(out, name, labels, *series.histogram);
     return;
   }
-  double value = series.read      ? series.read()
-                 : series.counter ? static_cast<double>(series.counter->value())
-                                  : static_cast<double>(series.gauge->value());
-  append_sample(out, name, "", labels, value);
+  append_sample(out, name, "", labels, series.number());
 }
 
 void Registry::show(const std::string& name, const Family& family, std::string& out) {
@@ -243,11 +261,41 @@ void Registry::show(const std::string& name, const Family& family, std::string& 
   }
 }
 
-std::string Registry::text(std::string_view prefix) const {
+std::string Registry::text() const {
   const Lock lock(mutex_);
   std::string out;
+  for (const auto& [name, family] : families_) show(name, family, out);
+  return out;
+}
+
+std::vector<const Registry::Series*> Registry::series_of(Vital vital) const {
+  std::vector<const Series*> out;
   for (const auto& [name, family] : families_) {
-    if (name.starts_with(prefix)) show(name, family, out);
+    for (const auto& [labels, series] : family.series) {
+      if (series.vital == vital) out.push_back(&series);
+    }
+  }
+  return out;
+}
+
+int64_t Registry::value(Vital vital) const {
+  const Lock lock(mutex_);
+  int64_t sum = 0;
+  for (const Series* series : series_of(vital)) sum += std::llround(series->number());
+  return sum;
+}
+
+Buckets Registry::buckets(Vital vital) const {
+  const Lock lock(mutex_);
+  Buckets out;
+  for (const Series* series : series_of(vital)) {
+    KEELSON_CHECK(series->histogram, "the vital is a histogram");
+    const Histogram& histogram = *series->histogram;
+    uint64_t count = 0;
+    for (size_t i = 0; i <= histogram.bounds().size(); ++i) {
+      count += histogram.bucket(i);
+      out[upper_bound_of(histogram, i)] += count;
+    }
   }
   return out;
 }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "api/base/mutex.h"
+#include "api/base/vital.h"
 
 namespace keelson::base {
 
@@ -76,6 +77,9 @@ class Histogram {
   std::array<std::atomic<Shard*>, kShards> shards_{};  // made when first used
 };
 
+// A histogram's cumulative counts by upper bound. The last bound is infinity.
+using Buckets = std::map<double, uint64_t>;
+
 // One value of a computed family.
 struct Sample {
   Labels labels;
@@ -87,20 +91,27 @@ class Registry {
  public:
   // A family is made at its first mention; name, type and help must agree at each further one.
   // The returned references live as long as the Registry.
-  Counter& counter(std::string_view name, std::string_view help, Labels labels = {});
-  Gauge& gauge(std::string_view name, std::string_view help, Labels labels = {});
+  Counter& counter(std::string_view name, std::string_view help, Labels labels = {},
+                   Vital vital = {});
+  Gauge& gauge(std::string_view name, std::string_view help, Labels labels = {}, Vital vital = {});
   Histogram& histogram(std::string_view name, std::string_view help, std::vector<double> bounds,
-                       Labels labels = {});
+                       Labels labels = {}, Vital vital = {});
   // A value read when shown; `as_counter` picks the type line. `read` must be thread-safe.
   void computed(std::string_view name, std::string_view help, bool as_counter,
                 std::function<double()> read, Labels labels = {});
+  void computed_gauge(std::string_view name, std::string_view help, std::function<double()> read,
+                      Vital vital);
   // Series that come and go: counters if `name` ends in _total, else gauges. `read` is as above.
   void computed_family(std::string_view name, std::string_view help,
                        std::function<std::vector<Sample>()> read);
 
   // The Prometheus text format 0.0.4, families sorted by name; one without series is left out.
-  // Only those whose names begin with `prefix`.
-  std::string text(std::string_view prefix = "") const;
+  std::string text() const;
+
+  // The sum of the counters and gauges of this vital; 0 if this server has none.
+  int64_t value(Vital vital) const;
+  // The sum of its histograms, which must have the same bounds; empty if there are none.
+  Buckets buckets(Vital vital) const;
 
  private:
   enum class Type { kCounter, kGauge, kHistogram };
@@ -109,6 +120,9 @@ class Registry {
     Gauge* gauge = nullptr;
     Histogram* histogram = nullptr;
     std::function<double()> read;
+    Vital vital;
+
+    double number() const;  // REQUIRES: it is no histogram
   };
   struct Family {
     std::string help;
@@ -118,8 +132,9 @@ class Registry {
   };
   Family& family(std::string_view name, std::string_view help, Type type)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  Series& add(std::string_view name, std::string_view help, Type type, Labels labels)
+  Series& add(std::string_view name, std::string_view help, Type type, Labels labels, Vital vital)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::vector<const Series*> series_of(Vital vital) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   static void show(const std::string& name, const Family& family, std::string& out);
   static void show(const std::string& name, const Labels& labels, const Series& series,
                    std::string& out);

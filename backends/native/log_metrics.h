@@ -11,13 +11,15 @@ namespace keelson::native {
 struct LogMetrics {
   explicit LogMetrics(base::Registry& registry)
       : sync_seconds(histogram(registry, "etcd_disk_wal_fsync_duration_seconds",
-                               "Latency of write-ahead log syncs.")),
+                               "Latency of write-ahead log syncs.",
+                               {base::Vital::kLogSyncLatency})),
         write_seconds(histogram(registry, "etcd_disk_wal_write_duration_seconds",
                                 "Latency of write-ahead log writes.")),
         written_bytes(registry.gauge("etcd_disk_wal_write_bytes_total",
                                      "Bytes written to the write-ahead log.")),
         checkpoint_sync_seconds(histogram(registry, "etcd_disk_backend_commit_duration_seconds",
-                                          "Latency of the slowest sync of each checkpoint.")),
+                                          "Latency of the slowest sync of each checkpoint.",
+                                          {base::Vital::kCheckpointLatency})),
         checkpoint_seconds(registry.histogram("keelson_checkpoint_duration_seconds",
                                               "Time taken to save a checkpoint.",
                                               base::Histogram::exponential(0.01, 2, 16))),
@@ -66,8 +68,8 @@ struct LogMetrics {
                             {{"reason", reason}});
   }
   static base::Histogram& histogram(base::Registry& registry, std::string_view name,
-                                    std::string_view help) {
-    return registry.histogram(name, help, base::Histogram::exponential(0.001, 2, 14));
+                                    std::string_view help, base::Vital vital = {}) {
+    return registry.histogram(name, help, base::Histogram::exponential(0.001, 2, 14), {}, vital);
   }
 };
 

@@ -33,9 +33,9 @@ PeerMetrics::Snapshots snapshot_metrics(base::Registry& registry, const std::str
 }  // namespace
 
 PeerMetrics::PeerMetrics(base::Registry& registry, MemberId self, MemberId other)
-    : active(registry.gauge("etcd_network_active_peers",
-                            "The current number of active peer connections.",
-                            connection_labels(self, other), {base::Vital::kPeerConnections, other.value()})),
+    : active(registry.gauge(
+          "etcd_network_active_peers", "The current number of active peer connections.",
+          connection_labels(self, other), {base::Vital::kPeerConnections, other.value()})),
       disconnected(registry.counter("etcd_network_disconnected_peers_total",
                                     "The total number of disconnected peers.",
                                     connection_labels(self, other))),

@@ -72,8 +72,10 @@ DataCheck::DataCheck(const Options& options, const base::Runtime& runtime, Depen
     : options_(options),
       runtime_(runtime),
       deps_(std::move(deps)),
-      differing_peers_(runtime.metrics.gauge(
-          "keelson_peers_with_different_data", "Peers whose data differed from this member's when compared.", {}, {base::Vital::kDifferingPeers})),
+      differing_peers_(
+          runtime.metrics.gauge("keelson_peers_with_different_data",
+                                "Peers whose data differed from this member's when compared.", {},
+                                {base::Vital::kDifferingPeers})),
       calls_{deps_.with_client, waiter_, deps_.cluster.cluster_id(), options.request_timeout(),
              kDataHashTimeout} {
   if (native::has_mark(runtime.files, options.data_dir, native::kDiffersMark))

@@ -26,8 +26,6 @@
 
 namespace keelson::cluster {
 
-inline constexpr char kDifferingPeersMetric[] = "keelson_peers_with_different_data";
-
 using PeerVerdicts = std::map<MemberId, DataVerdict>;
 
 // Whether the restored member `self` may serve. DataLoss: a peer has other data. Unavailable: too

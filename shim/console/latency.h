@@ -3,35 +3,25 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
-#include <deque>
-#include <optional>
-#include <vector>
+#include <map>
+#include <string>
 
 #include "api/base/clock.h"
 #include "api/base/metrics.h"
-#include "api/base/mutex.h"
 #include "shim/console/messages.h"
-#include "shim/diagnostics/metrics_page.h"
+#include "shim/diagnostics/latency.h"
 
 namespace keelson::console {
 
-using diagnostics::Buckets;
-using diagnostics::MetricsPage;
-
-// The quantile `q` of the observations between two readings of a histogram, interpolated within its
-// bucket as Prometheus does. Empty if there were none.
-std::optional<double> quantile(const Buckets& earlier, const Buckets& later, double q);
-
-// Thread-safe. Both methods render all metrics, so they do not belong on an I/O thread.
+// Thread-safe. Both methods wait while /metrics is rendered, so they do not belong on an I/O
+// thread.
 class LatencyHistory {
  public:
   static constexpr base::Duration kInterval = std::chrono::seconds(5);
   static constexpr base::Duration kRetention = std::chrono::hours(1);
 
   // Both outlive this object.
-  LatencyHistory(const base::Registry& metrics, const base::Clock& clock)
-      : metrics_(metrics), clock_(clock) {}
+  LatencyHistory(const base::Registry& metrics, const base::Clock& clock);
 
   // To be called every kInterval.
   void sample();
@@ -40,18 +30,7 @@ class LatencyHistory {
   Json report(base::Duration window) const;
 
  private:
-  struct Reading {
-    base::MonotonicTime time;
-    int64_t wall_ms = 0;
-    std::vector<Buckets> series;
-  };
-  Reading read() const;
-  static Json between(const Reading& earlier, const Reading& later, size_t series);
-
-  const base::Registry& metrics_;
-  const base::Clock& clock_;
-  mutable base::Mutex mutex_;
-  std::deque<Reading> readings_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, diagnostics::LatencyWindow> windows_;  // by their names in the report
 };
 
 }  // namespace keelson::console

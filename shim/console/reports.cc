@@ -1,6 +1,7 @@
 #include "shim/console/reports.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
@@ -12,12 +13,9 @@
 #include "api/base/utf8.h"
 #include "api/model/key_range.h"
 #include "shim/console/key_browser.h"
-#include "shim/diagnostics/metrics_page.h"
 
 namespace keelson::console {
 namespace {
-
-using diagnostics::MetricsPage;
 
 constexpr base::Duration kQueryTimeout = std::chrono::seconds(15);
 constexpr base::Duration kScanTimeout = std::chrono::minutes(10);
@@ -37,7 +35,7 @@ absl::StatusOr<Report> await_scan(const RouteCall& call, const auto& start) {
   return await_result<absl::StatusOr<Report>, absl::StatusOr<Report>>(call, kScanTimeout, start);
 }
 
-Json describe_members(const Sources& sources, MemberId leader, const MetricsPage& metrics) {
+Json describe_members(const Sources& sources, MemberId leader) {
   const bool raft = base::traits(sources.backend).raft;
   Json members = Json::array();
   std::vector<model::Member> all = sources.cluster.members();
@@ -47,7 +45,8 @@ Json describe_members(const Sources& sources, MemberId leader, const MetricsPage
     const bool local = member.id == sources.cluster.local_id();
     // The other backends list only the instances that are alive.
     const bool connected =
-        local || !raft || metrics.sum("etcd_network_active_peers", "Remote=\"" + id + "\"") > 0;
+        local || !raft ||
+        sources.runtime.metrics.value({base::Vital::kPeerConnections, member.id.value()}) > 0;
     const char* voter = member.id == leader ? "leader" : "follower";
     members.push_back({{"id", id},
                        {"name", member.name},
@@ -136,14 +135,14 @@ absl::StatusOr<Json> read_lease_times(const std::vector<uint64_t>& ids, const Ro
 JsonOrError report_status(const RouteCall& call) {
   const Sources& sources = call.sources;
   const model::StoreStatus status = sources.store.status();
-  const MetricsPage metrics(sources.runtime.metrics.text());
+  const base::Registry& metrics = sources.runtime.metrics;
   const double now = base::seconds(sources.runtime.clock.wall().since_epoch);
   return Json{{"name", sources.name},
               {"backend", base::traits(sources.backend).name},
               {"version", base::kKeelsonVersion},
               {"cluster_id", base::hex_id(sources.cluster.cluster_id().value())},
               {"cluster_version", sources.cluster.cluster_version()},
-              {"uptime_seconds", now - metrics.sum("process_start_time_seconds")},
+              {"uptime_seconds", now - sources.start_time_seconds},
               {"problems", find_problems(sources, status)},
               {"encryption_warning", sources.key_manager.warning()},
               {"backup_error", sources.backups.status().error},
@@ -153,14 +152,14 @@ JsonOrError report_status(const RouteCall& call) {
               {"committed_index", status.committed.value()},
               {"applied_index", status.applied.value()},
               {"pending_proposals", status.pending_proposals},
-              {"leader_changes", metrics.sum("etcd_server_leader_changes_seen_total")},
+              {"leader_changes", metrics.value({base::Vital::kLeaderChanges})},
               {"keys", status.keys},
-              {"watches", metrics.sum("etcd_debugging_mvcc_watcher_total")},
+              {"watches", metrics.value({base::Vital::kWatches})},
               {"size_bytes", status.db_size_in_use},
               {"quota_bytes", sources.quota_bytes},
-              {"memory_bytes", metrics.sum("keelson_memory_data_bytes")},
+              {"memory_bytes", metrics.value({base::Vital::kDataMemoryBytes})},
               {"memory_limit_bytes", sources.memory_limit_bytes},
-              {"members", describe_members(sources, status.leader, metrics)}};
+              {"members", describe_members(sources, status.leader)}};
 }
 
 JsonOrError report_watches(const RouteCall& call) {

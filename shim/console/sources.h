@@ -48,6 +48,7 @@ struct Sources {
   int64_t quota_bytes = 0;         // 0: none
   int64_t memory_limit_bytes = 0;  // likewise
   UndoSettings undo = {};
+  double start_time_seconds = 0;  // of the process, since the Unix epoch
 };
 
 }  // namespace keelson::console

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "api/base/status.h"
+#include "backends/contract/shared_database.h"
 #include "backends/transfer/backup/server/service.h"
 #include "backends/transfer/objects/open.h"
-#include "shim/diagnostics/metrics_page.h"
 #include "shim/main/buffer_limits.h"
 #include "shim/main/restore_command.h"
 #include "shim/main/store_location.h"
@@ -113,10 +113,10 @@ void Backups::start() {
 }
 
 backup::StoreOrigin Backups::origin() const {
-  const diagnostics::MetricsPage metrics(components_.runtime.metrics.text());
+  const auto* const database = components_.log.shared_database();
   return {.empty = started_empty_,
           .chosen = state_->chosen_by_operator(),
-          .noticed_loss = metrics.sum("keelson_sql_revision_bumps_total") > 0};
+          .noticed_loss = database != nullptr && database->has_bumped_revision()};
 }
 
 void Backups::stop() {

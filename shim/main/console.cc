@@ -81,7 +81,7 @@ Console::Console(const Components& components, Diagnostics& diagnostics, model::
        components.key_manager, components.encryption, backups, diagnostics.reports(),
        [&startup, &store] { return knows_auth_state(startup, store); }, startup.config.name,
        startup.config.backend, startup.quota_bytes(), startup.memory.data,
-       undo_settings(components)},
+       undo_settings(components), os::process_figures().start_time_seconds},
       console_hosts(startup));
 }
 

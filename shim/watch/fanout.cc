@@ -49,7 +49,8 @@ void observe_turn(Metrics& metrics, const auto& turn, base::Duration took) {
 Metrics::Metrics(base::Registry& registry)
     : streams(registry.gauge("etcd_debugging_mvcc_watch_stream_total",
                              "Total number of watch streams.")),
-      watchers(registry.gauge("etcd_debugging_mvcc_watcher_total", "Total number of watchers.")),
+      watchers(registry.gauge("etcd_debugging_mvcc_watcher_total", "Total number of watchers.", {},
+                              {base::Vital::kWatches})),
       slow_watchers(registry.gauge("etcd_debugging_mvcc_slow_watcher_total",
                                    "Total number of unsynced slow watchers.")),
       pending_events(registry.gauge("etcd_debugging_mvcc_pending_events_total",

@@ -41,9 +41,9 @@ Checkpointer::Checkpointer(const Environment& env, const Dependencies& deps)
     : env_(env),
       deps_(deps),
       writer_({env.instance, deps.between_transactions, env.database.exclusive()}),
-      duration_seconds_(env.metrics.histogram("etcd_disk_backend_commit_duration_seconds",
-                                              "Latency of saving a checkpoint.",
-                                              base::Histogram::exponential(0.001, 2, 14))),
+      duration_seconds_(env.metrics.histogram(
+          "etcd_disk_backend_commit_duration_seconds", "Latency of saving a checkpoint.",
+          base::Histogram::exponential(0.001, 2, 14), {}, {base::Vital::kCheckpointLatency})),
       last_attempt_(env.clock.now()) {}
 
 bool Checkpointer::add_log_bytes(uint64_t bytes) {

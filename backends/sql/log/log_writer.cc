@@ -18,7 +18,8 @@ LogWriter::LogWriter(const Environment& env, const Dependencies& deps)
       deps_(deps),
       append_seconds_(env.metrics.histogram("etcd_disk_wal_fsync_duration_seconds",
                                             "Latency of committing a log batch to the database.",
-                                            base::Histogram::exponential(0.001, 2, 14))) {}
+                                            base::Histogram::exponential(0.001, 2, 14), {},
+                                            {base::Vital::kLogSyncLatency})) {}
 
 absl::Status LogWriter::append_next(Session& session) {
   KEELSON_CHECK(!deps_.in_flight.batch, "one batch at a time");

@@ -21,7 +21,8 @@ ServerSurvey::ServerSurvey(const Environment& env, Progress& progress, ProposalQ
       queue_(queue),
       other_primaries_(env.metrics.gauge(
           "keelson_sql_other_primaries",
-          "Number of other database servers that accept writes to a copy of this store.")),
+          "Number of other database servers that accept writes to a copy of this store.", {},
+          {base::Vital::kOtherPrimaries})),
       chooser_(env.database, {env.digests, env.clock, env.threads}) {}
 
 absl::StatusOr<Choice> ServerSurvey::choose_first_server(SavedPosition& saved) {

@@ -18,7 +18,7 @@ namespace keelson::diagnostics {
 
 namespace {
 
-constexpr char kCommitHistogram[] = "etcd_disk_wal_fsync_duration_seconds";
+constexpr base::Duration kCommitWindow = std::chrono::minutes(5);
 constexpr base::Duration kStoreTimeout = std::chrono::seconds(5);
 constexpr base::Duration kDatabaseTimeout = std::chrono::seconds(8);
 constexpr base::Duration kHashTimeout = std::chrono::seconds(30);
@@ -50,11 +50,13 @@ Collector::Collector(CollectorOptions options, const MemberDeps& deps,
       deps_(deps),
       resources_(resources),
       certificates_(certificates),
-      commits_(kCommitHistogram, deps.runtime.clock.now()) {}
+      commits_(deps.runtime.metrics, deps.runtime.clock, {base::Vital::kLogSyncLatency},
+               kCommitWindow) {
+  commits_.sample();
+}
 
 void Collector::sample() {
-  commits_.sample(MetricsPage(deps_.runtime.metrics.text(kCommitHistogram)),
-                  deps_.runtime.clock.now());
+  commits_.sample();
   time_since_compaction();
 }
 
@@ -84,16 +86,15 @@ Facts Collector::collect(const DoctorOptions& asked) {
     facts.mysql = mysql::read_server_settings(*options_.mysql, runtime.threads, kDatabaseTimeout);
   facts.status = deps_.store.status();
   facts.since_compaction = time_since_compaction();
-  const MetricsPage metrics(runtime.metrics.text());
-  facts.commits = commits_.recent(metrics, runtime.clock.now());
-  facts.memory_bytes = static_cast<int64_t>(metrics.sum("keelson_memory_data_bytes"));
-  facts.other_primaries = static_cast<int64_t>(metrics.sum("keelson_sql_other_primaries"));
-  facts.differing_peers = static_cast<int64_t>(metrics.sum(cluster::kDifferingPeersMetric));
+  facts.commits = commits_.recent();
+  facts.memory_bytes = runtime.metrics.value({base::Vital::kDataMemoryBytes});
+  facts.other_primaries = runtime.metrics.value({base::Vital::kOtherPrimaries});
+  facts.differing_peers = runtime.metrics.value({base::Vital::kDifferingPeers});
   collect_disks(facts);
   facts.certificates = certificates_.refresh();
   facts.backups = deps_.backups.status();
   facts.quotas = deps_.quotas.status(kMaxQuotaFindings);
-  collect_encryption(metrics, facts.encryption);
+  collect_encryption(facts.encryption);
   facts.now_seconds =
       std::chrono::duration_cast<std::chrono::seconds>(runtime.clock.wall().since_epoch).count();
   return facts;
@@ -152,12 +153,13 @@ void Collector::collect_disks(Facts& facts) const {
   }
 }
 
-void Collector::collect_encryption(const MetricsPage& metrics, EncryptionFacts& out) const {
+void Collector::collect_encryption(EncryptionFacts& out) const {
   const crypt::KeyManager& manager = deps_.key_manager;
   out.configured = manager.configured();
   if (out.configured) {
-    out.config_rejected = metrics.sum("keelson_encryption_config_refused") > 0;
-    out.kms_failing = metrics.sum("keelson_encryption_kms_failing") > 0;
+    const base::Registry& metrics = deps_.runtime.metrics;
+    out.config_rejected = metrics.value({base::Vital::kEncryptionConfigRefused}) > 0;
+    out.kms_failing = metrics.value({base::Vital::kFailingKmsPlugins}) > 0;
     out.reencryption_pending = manager.reencryption_pending();
     out.warning = manager.warning();
   }

@@ -61,7 +61,7 @@ class Collector {
   void collect_peers(Facts& facts);
   void compare_data(Facts& facts);
   void collect_disks(Facts& facts) const;
-  void collect_encryption(const MetricsPage& metrics, EncryptionFacts& out) const;
+  void collect_encryption(EncryptionFacts& out) const;
 
   const CollectorOptions options_;
   const MemberDeps deps_;

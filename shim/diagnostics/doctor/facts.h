@@ -17,8 +17,8 @@
 #include "backends/postgres/server_settings.h"
 #include "shim/cluster/data_comparison.h"
 #include "shim/diagnostics/certificates.h"
-#include "shim/diagnostics/doctor/latency_window.h"
 #include "shim/diagnostics/doctor_report.h"
+#include "shim/diagnostics/latency.h"
 
 namespace keelson::diagnostics {
 

@@ -2,7 +2,6 @@
 // and disk.
 #include <algorithm>
 #include <cmath>
-#include <iterator>
 
 #include "absl/strings/str_cat.h"
 #include "api/base/file.h"
@@ -39,9 +38,9 @@ std::string format_seconds(double seconds) {
 }
 
 std::string format_quantile(const Latencies& latencies, double share) {
-  const double bound = latencies.quantile(share);
-  if (std::isfinite(bound)) return "at most " + format_seconds(bound);
-  return "over " + format_seconds(std::prev(latencies.at_most.end(), 2)->first);
+  const Quantile quantile = latencies.quantile(share).value_or(Quantile());
+  if (std::isfinite(quantile.at_most)) return "at most " + format_seconds(quantile.at_most);
+  return "over " + format_seconds(quantile.estimate);
 }
 
 bool often_slower(const Latencies& latencies, double seconds) {

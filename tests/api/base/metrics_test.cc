@@ -132,5 +132,23 @@ TEST(Metrics, MovesFromManyThreadsAreNotLost) {
   EXPECT_EQ(histogram.sum(), 20000.0);
 }
 
+TEST(Metrics, VitalsSumTheirSeriesWhateverTheyAreCalled) {
+  Registry registry;
+  EXPECT_EQ(registry.value({Vital::kWatches}), 0);
+  registry.gauge("a", "A.", {}, {Vital::kWatches}).set(2);
+  registry.gauge("a", "A.").add(1);
+  registry.counter("b_total", "B.", {}, {Vital::kWatches}).add(4);
+  registry.gauge("c", "C.", {}, {Vital::kPeerConnections, 9}).set(1);
+  registry.computed_gauge("d", "D.", [] { return 8.0; }, {Vital::kWatches});
+  EXPECT_EQ(registry.value({Vital::kWatches}), 15);
+  EXPECT_EQ(registry.value({Vital::kPeerConnections, 9}), 1);
+  EXPECT_EQ(registry.value({Vital::kPeerConnections, 8}), 0);
+  registry.histogram("h", "H.", {1}, {{"x", "1"}}, {Vital::kReadLatency}).observe(1);
+  registry.histogram("h", "H.", {1}, {{"x", "2"}}, {Vital::kReadLatency}).observe(2, 2);
+  registry.histogram("h", "H.", {1}, {{"x", "3"}}).observe(1);
+  const Buckets expected{{1, 1}, {std::numeric_limits<double>::infinity(), 3}};
+  EXPECT_EQ(registry.buckets({Vital::kReadLatency}), expected);
+}
+
 }  // namespace
 }  // namespace keelson::base

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cmath>
+#include <nlohmann/json.hpp>
 
 #include "tests/support/manual_clock.h"
 
@@ -13,20 +14,21 @@ namespace {
 using std::chrono::minutes;
 
 TEST(Quantile, InterpolatesWithinTheBucket) {
-  const Buckets earlier{{1, 10}, {2, 10}, {4, 10}, {INFINITY, 10}};
-  const Buckets later{{1, 60}, {2, 60}, {4, 100}, {INFINITY, 110}};
-  EXPECT_EQ(quantile(earlier, later, .25), .5);
-  EXPECT_EQ(quantile(earlier, later, .7), 3);
-  EXPECT_EQ(quantile(earlier, later, .99), 4);  // beyond the last bound
-  EXPECT_EQ(quantile(later, later, .5), std::nullopt);
-  EXPECT_EQ(quantile({}, {}, .5), std::nullopt);
+  const diagnostics::Latencies latencies{.at_most = {{1, 50}, {2, 50}, {4, 90}, {INFINITY, 100}}};
+  EXPECT_EQ(latencies.quantile(.25)->estimate, .5);
+  EXPECT_EQ(latencies.quantile(.7)->estimate, 3);
+  EXPECT_EQ(latencies.quantile(.7)->at_most, 4);
+  EXPECT_EQ(latencies.quantile(.99)->estimate, 4);  // beyond the last bound
+  EXPECT_EQ(latencies.quantile(.99)->at_most, INFINITY);
+  const diagnostics::Latencies idle{.at_most = {{1, 0}, {INFINITY, 0}}};
+  EXPECT_FALSE(idle.quantile(.5));
+  EXPECT_FALSE(diagnostics::Latencies().quantile(.5));
 }
 
 class LatencyTest : public testing::Test {
  protected:
-  base::Histogram& requests(const char* type) {
-    return metrics.histogram("etcd_server_request_duration_seconds", "", {.001, .002, .004},
-                             {{"type", type}});
+  base::Histogram& requests(const char* type, base::Vital::Kind kind = base::Vital::kWriteLatency) {
+    return metrics.histogram("any_name", "", {.001, .002, .004}, {{"type", type}}, {kind});
   }
   void tick() {
     clock.advance(LatencyHistory::kInterval);
@@ -42,7 +44,7 @@ TEST_F(LatencyTest, SumsTheSeriesOfEachKindPerInterval) {
   history.sample();
   requests("Put").observe(.003, 10);
   requests("Txn").observe(.003, 40);
-  requests("Range").observe(.0001, 5);
+  requests("Range", base::Vital::kReadLatency).observe(.0001, 5);
   tick();
   tick();
   const Json report = history.report(minutes(5));

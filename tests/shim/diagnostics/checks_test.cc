@@ -8,6 +8,7 @@
 
 #include "api/base/file.h"
 #include "api/base/metrics.h"
+#include "tests/support/manual_clock.h"
 
 namespace keelson::diagnostics {
 namespace {
@@ -238,13 +239,15 @@ TEST_F(Doctor, JudgesWhatACertificateIsFor) {
 
 TEST_F(Doctor, JudgesOnlyRecentLatencies) {
   base::Registry registry;
+  constexpr base::Vital kSyncs{base::Vital::kLogSyncLatency};
   base::Histogram& fsync =
-      registry.histogram("f", "F.", base::Histogram::exponential(0.001, 2, 14));
-  base::MonotonicTime now;
-  LatencyWindow window("f", now);
+      registry.histogram("f", "F.", base::Histogram::exponential(0.001, 2, 14), {}, kSyncs);
+  tests::ManualClock clock;
+  LatencyWindow window(registry, clock, kSyncs, 5min);
+  window.sample();
   const auto observe = [&](double seconds, uint64_t times) {
     fsync.observe(seconds, times);
-    facts.commits = window.recent(MetricsPage(registry.text()), now);
+    facts.commits = window.recent();
   };
   observe(0.1, 4);
   expect("fsync", kOk, "4 WAL fsyncs");
@@ -252,7 +255,10 @@ TEST_F(Doctor, JudgesOnlyRecentLatencies) {
   expect("fsync", kWarning, "the 99th percentile at most 128 ms");
   observe(100, 5);
   expect("fsync", kCritical, "over 8 s");
-  for (int i = 0; i <= 10; ++i) window.sample(MetricsPage(registry.text()), now = now + 30s);
+  for (int i = 0; i <= 10; ++i) {
+    clock.advance(30s);
+    window.sample();
+  }
   observe(0.016, 20);
   expect("fsync", kOk, "20 WAL fsyncs in the last 5 min: the median took at most 16 ms");
   facts.settings.unsafe_no_fsync = true;

@@ -7,7 +7,6 @@
 #include <functional>
 #include <random>
 
-#include "shim/diagnostics/metrics_page.h"
 #include "shim/diagnostics/space_scan.h"
 #include "tests/backends/state/engine/engine_support.h"
 #include "tests/support/seed.h"
@@ -48,8 +47,10 @@ class ResourceMetricsTest : public testing::Test, public backends::StateReader {
   void reset() { metrics.on_reset(store.engine.revision(), -1, false); }
 
   double value(const std::string& family, const std::string& resource) const {
-    return MetricsPage(registry.text())
-        .sum("keelson_resource_" + family, "resource=\"" + resource + "\"");
+    const std::string page = registry.text();
+    const std::string series = "\nkeelson_resource_" + family + "{resource=\"" + resource + "\"} ";
+    const size_t at = page.find(series);
+    return at == std::string::npos ? 0 : std::stod(page.substr(at + series.size()));
   }
   void expect_equal_to_report() {
     const SpaceReport report = *scan_space(*store.engine.checkpoint(), absl::OkStatus, {});

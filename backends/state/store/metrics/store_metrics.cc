@@ -38,10 +38,11 @@ const char* text(bool success) {
 
 }  // namespace
 
-base::Histogram& request_seconds(base::Registry& registry, std::string_view type, bool success) {
+base::Histogram& request_seconds(base::Registry& registry, std::string_view type, bool success,
+                                 base::Vital vital) {
   return registry.histogram("etcd_server_request_duration_seconds",
                             "Latency of requests in the store.", doubling(.001, 14),
-                            {{"type", std::string(type)}, {"success", text(success)}});
+                            {{"type", std::string(type)}, {"success", text(success)}}, vital);
 }
 
 base::Histogram& range_seconds(base::Registry& registry, bool success) {
@@ -51,7 +52,8 @@ base::Histogram& range_seconds(base::Registry& registry, bool success) {
 
 StoreMetrics::StoreMetrics(base::Registry& r)
     : proposals_failed(r.counter("etcd_server_proposals_failed_total", "Proposals that failed.")),
-      leader_changes(r.counter("etcd_server_leader_changes_seen_total", "Leader changes seen.")),
+      leader_changes(r.counter("etcd_server_leader_changes_seen_total", "Leader changes seen.", {},
+                               {base::Vital::kLeaderChanges})),
       promotions(
           r.counter("etcd_server_learner_promote_successes", "Learners promoted by this member.")),
       slow_apply(r.counter("etcd_server_slow_apply_total", "Requests that were slow to apply.")),
@@ -95,7 +97,9 @@ StoreMetrics::StoreMetrics(base::Registry& r)
   for (size_t i = 0; i < ops_.size(); ++i) {
     if (kOps[i].empty()) continue;
     ops_[i] = add_op(r, kOps[i]);
-    requests_[i] = {&request_seconds(r, kOps[i], true), &request_seconds(r, kOps[i], false)};
+    constexpr base::Vital kWrites{base::Vital::kWriteLatency};
+    requests_[i] = {&request_seconds(r, kOps[i], true, kWrites),
+                    &request_seconds(r, kOps[i], false, kWrites)};
   }
 }
 
@@ -103,7 +107,8 @@ StoreMetrics::Op StoreMetrics::add_op(base::Registry& registry, std::string_view
   auto series = [&](bool success) {
     return &registry.histogram(
         "etcd_server_apply_duration_seconds", "Time to apply one request.", doubling(.0001, 20),
-        {{"op", std::string(op)}, {"success", text(success)}, {"version", "v3"}});
+        {{"op", std::string(op)}, {"success", text(success)}, {"version", "v3"}},
+        {base::Vital::kApplyLatency});
   };
   return Op{series(true), series(false)};
 }

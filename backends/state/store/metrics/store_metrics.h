@@ -12,7 +12,8 @@
 namespace keelson::store {
 
 // Series of two families that several parts observe.
-base::Histogram& request_seconds(base::Registry& registry, std::string_view type, bool success);
+base::Histogram& request_seconds(base::Registry& registry, std::string_view type, bool success,
+                                 base::Vital vital);
 base::Histogram& range_seconds(base::Registry& registry, bool success);
 
 // Registered once at start-up; the members are moved from any thread.

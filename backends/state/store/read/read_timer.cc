@@ -13,7 +13,9 @@ constexpr base::Duration kShort = std::chrono::microseconds(50);
 }  // namespace
 
 ReadTimer::Outcome ReadTimer::add_request(base::Registry& registry, const char* type) {
-  return {&request_seconds(registry, type, true), &request_seconds(registry, type, false)};
+  constexpr base::Vital kReads{base::Vital::kReadLatency};
+  return {&request_seconds(registry, type, true, kReads),
+          &request_seconds(registry, type, false, kReads)};
 }
 
 ReadTimer::ReadTimer(base::Clock& clock, base::Registry& registry)

@@ -29,9 +29,9 @@ KmsMonitor::KmsMonitor(KmsConnection* connection, base::Duration retry_interval,
       retry_interval_(retry_interval),
       clock_(clock),
       logger_(logger),
-      failing_(
-          metrics.gauge("keelson_encryption_kms_failing",
-                        "Number of first-provider KMS plugins whose last Status call failed.", {}, {base::Vital::kFailingKmsPlugins})) {}
+      failing_(metrics.gauge("keelson_encryption_kms_failing",
+                             "Number of first-provider KMS plugins whose last Status call failed.",
+                             {}, {base::Vital::kFailingKmsPlugins})) {}
 
 absl::StatusOr<KmsClient> KmsMonitor::make_client(const Provider& provider) const {
   if (connection_ != nullptr) return KmsClient(provider, *connection_);
