@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/str_format.h"
 #include "api/base/utf8.h"
@@ -76,8 +77,8 @@ absl::Status prepare_keys(undo::KeyRestore& restore, const migrate::State& state
       const std::string lower,
       undo::revision_warning(point.revision, states.past.begin()->first, server));
   if (!lower.empty()) warnings.push_back(lower);
-  KEELSON_RETURN_IF_ERROR(undo::check_store_takes(state, restore.plan(),
-                                                  {.removals_make_room = true}, server, warnings));
+  KEELSON_RETURN_IF_ERROR(
+      undo::check_store_takes(state, restore.plan(), undo::KeyRestore::kStyle, server, warnings));
   if (std::string unreserved = restore.reserve_ports(); !unreserved.empty())
     warnings.push_back(std::move(unreserved));
   if (changes_objects(states, restore.plan())) {

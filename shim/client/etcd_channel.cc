@@ -7,13 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "api/proto/diagnostics.grpc.pb.h"
 #include "api/proto/rpc.grpc.pb.h"
 #include "shim/client/auth_change.h"
 #include "shim/client/connection.h"
 #include "shim/client/stream.h"
-#include "shim/os/system.h"
 
 namespace keelson::client {
 
@@ -33,18 +31,7 @@ class EtcdChannel final : public model::Channel {
     return connection_->call([&](auto* context) { return kv_.Put(context, in, &out); });
   }
   absl::Status call(const pb::TxnRequest& in, pb::TxnResponse& out) override {
-    // A write over a quota's rate has had no effect, so a migration or a restore just slows down.
-    constexpr base::Duration kPause = std::chrono::milliseconds(100);
-    // One large value can use up minutes of a low byte rate.
-    constexpr base::Duration kMaxWait = std::chrono::minutes(30);
-    for (base::Duration waited{0};; waited += kPause) {
-      absl::Status status =
-          connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
-      const bool over_rate = absl::IsResourceExhausted(status) &&
-                             absl::StrContains(status.message(), " writes per second");
-      if (!over_rate || waited >= kMaxWait) return status;
-      os::sleep(kPause);
-    }
+    return connection_->call([&](auto* context) { return kv_.Txn(context, in, &out); });
   }
   absl::Status call(const pb::CompactionRequest& in, pb::CompactionResponse& out) override {
     return connection_->call([&](auto* context) { return kv_.Compact(context, in, &out); });

@@ -1,4 +1,4 @@
-// etcd's API over gRPC, for live migration and discovery.
+// etcd's API over gRPC, for client.h.
 #pragma once
 
 #include "api/model/etcd_channel.h"

@@ -1,7 +1,6 @@
 #include "shim/discovery/registry.h"
 
 #include <algorithm>
-#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -14,7 +13,6 @@ namespace keelson::discovery {
 namespace {
 
 namespace pb = ::etcdserverpb;
-using model::Channel;
 
 std::string folder(const std::string& token) {
   return "/_etcd/registry/" + token;
@@ -25,34 +23,23 @@ std::string members_of(const std::string& token) {
 
 }  // namespace
 
-absl::Status Registry::try_endpoints(const Rpc& rpc, base::Duration timeout) {
-  absl::Status status = absl::UnavailableError("no discovery endpoint is configured");
-  for (const model::Dial& dial : options_.endpoints) {
-    const absl::StatusOr<std::unique_ptr<Channel>> channel = dial(timeout);
-    status = channel.ok() ? rpc(**channel) : channel.status();
-    if (status.ok()) break;
-  }
-  return status;
-}
-
-absl::Status Registry::retry(const Rpc& rpc) {
-  constexpr int kMaxDoublings = 8;  // as in etcd
-  for (int attempt = 1;; ++attempt) {
-    absl::Status status = try_endpoints(rpc, options_.request);
-    if (status.ok()) return status;
+client::Client Registry::persistent_client() const {
+  const auto back_off = [this](const client::FailedCall& call) {
+    constexpr int kMaxDoublings = 8;  // as in etcd
     const base::Duration backoff =
-        std::chrono::seconds(1) * (1 << std::min(attempt, kMaxDoublings));
+        std::chrono::seconds(1) * (1 << std::min(call.attempts, kMaxDoublings));
     KEELSON_LOG(logger_, kWarn, "retry connecting to discovery service",
-                {"reason", base::error_text(status)}, {"backoff", backoff});
-    if (!waiter_.sleep(backoff)) return status;
-  }
+                {"reason", base::error_text(call.status)}, {"backoff", backoff});
+    return waiter_.sleep(backoff);
+  };
+  return client::Client({options_.endpoints, options_.request, back_off});
 }
 
 absl::Status Registry::read_size(State& out) {
   pb::RangeRequest request;
   request.set_key(folder(options_.token) + "/_config/size");
   pb::RangeResponse response;
-  KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
+  KEELSON_RETURN_IF_ERROR(persistent_client().call(request, response));
   if (response.kvs().empty()) return absl::NotFoundError("discovery: size key not found");
   const std::string_view text = base::trim(response.kvs(0).value());
   out.size = base::parse_number<decltype(out.size)>(text).value_or(0);
@@ -65,7 +52,7 @@ absl::Status Registry::read_members(State& out) {
   request.set_key(members_of(options_.token));
   request.set_range_end(model::prefix_end(request.key()));
   pb::RangeResponse response;
-  KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
+  KEELSON_RETURN_IF_ERROR(persistent_client().call(request, response));
   out.revision = response.header().revision();
   out.members.clear();
   for (const mvccpb::KeyValue& kv : response.kvs()) {
@@ -99,13 +86,12 @@ void Registry::wait_for_more(const State& now) {
   create.set_range_end(model::prefix_end(create.key()));
   create.set_start_revision(now.revision + 1);
   bool changed = false;
-  const auto watch = [&](Channel& channel) {
-    return channel.watch(request, [&](const pb::WatchResponse& response) {
-      changed = !response.events().empty();
-      return !changed;
-    });
+  const auto on_response = [&](const pb::WatchResponse& response) {
+    changed = !response.events().empty();
+    return !changed;
   };
-  try_endpoints(watch, options_.silence).IgnoreError();  // the caller reads the registry again
+  // After an error too, the caller reads the registry again.
+  client::Client({options_.endpoints, options_.silence}).watch(request, on_response).IgnoreError();
   if (!changed) (void)waiter_.sleep(std::chrono::seconds(1));
 }
 
@@ -117,7 +103,7 @@ absl::StatusOr<std::string> Registry::join(const std::string& id, const std::str
   request.set_key(self);
   request.set_value(urls);
   pb::PutResponse response;
-  KEELSON_RETURN_IF_ERROR(retry([&](Channel& channel) { return channel.call(request, response); }));
+  KEELSON_RETURN_IF_ERROR(persistent_client().call(request, response));
   KEELSON_LOG(logger_, kInfo, "register member itself successfully", {"memberKey", self},
               {"memberInfo", urls});
   for (;;) {

@@ -7,7 +7,6 @@
 // The first so many members by the order in which they came are the cluster.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,7 +14,7 @@
 #include "api/base/clock.h"
 #include "api/base/log.h"
 #include "api/base/waiter.h"
-#include "api/model/etcd_channel.h"
+#include "shim/client/client.h"
 
 namespace keelson::discovery {
 
@@ -50,16 +49,12 @@ class Registry {
     int64_t revision = 0;                   // of the registry's store
   };
 
-  using Rpc = std::function<absl::Status(model::Channel&)>;
-
   absl::Status read_state(const std::string& self, State& out);
   absl::Status read_size(State& out);
   absl::Status read_members(State& out);
   void wait_for_more(const State& now);
-  // Fails only if the waiter is stopped.
-  absl::Status retry(const Rpc& rpc);
-  // Stops at the first endpoint that succeeds; otherwise returns the last error.
-  absl::Status try_endpoints(const Rpc& rpc, base::Duration timeout);
+  // Its calls fail only if the waiter is stopped.
+  client::Client persistent_client() const;
 
   const RegistryOptions options_;
   base::Waiter& waiter_;

@@ -1,18 +1,15 @@
 // The calls of etcd's API that following takes.
 #pragma once
 
-#include <functional>
-#include <memory>
-#include <mutex>
 #include <span>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "api/base/ids.h"
 #include "api/model/etcd_channel.h"
 #include "api/model/key_value.h"
 #include "cli/migrate/live/auth_plan.h"
+#include "shim/client/client.h"
 
 namespace keelson::migrate::live {
 
@@ -29,16 +26,15 @@ struct LeaseState {
   bool has_keys = false;    // when asked for
 };
 
-// One thread, but for shut(). Connects when it has to; a connection that was lost is made anew by
-// the next call.
+// One thread, but for shut(). No call is repeated: a transaction that has failed may have been
+// applied, and only the caller can find that out.
 class EtcdClient {
  public:
   // HashKV reads the whole store before it answers.
   static constexpr base::Duration kTimeout = std::chrono::minutes(5);
-  explicit EtcdClient(model::Dial dial, base::Duration timeout = kTimeout)
-      : dial_(std::move(dial)), timeout_(timeout) {}
+  explicit EtcdClient(model::Dial dial, base::Duration timeout = kTimeout);
   // Any thread: ends a call under way, and lets all later ones fail.
-  void shut();
+  void shut() { client_.shut(); }
 
   // Linearizable.
   absl::Status revision(Revision& out);
@@ -55,10 +51,8 @@ class EtcdClient {
   absl::Status readable(Revision at, bool& out);
   // Keys in [first, end).
   absl::Status count(std::string_view first, std::string_view end, int64_t& out);
-  // All keys, ascending, as they were at `at`, until the visitor says false. They are asked for in
-  // pages that an answer can hold, whatever their size.
-  using KeyFn = std::function<bool(const model::KeyValue&)>;
-  absl::Status each_key(Revision at, const KeyFn& visit);
+  // All keys, ascending, as they were at `at`, until the visitor says false.
+  absl::Status each_key(Revision at, client::Client::KeyFn visit);
   // The revision that it made.
   absl::Status transact(const pb::TxnRequest& request, Revision& out);
   // Done already is done.
@@ -66,34 +60,21 @@ class EtcdClient {
 
   // Blocks until `on_response` returns false or the server ends the watch.
   absl::Status watch(const pb::WatchRequest& request,
-                     const model::OnResponse<pb::WatchResponse>& on_response);
+                     const model::OnResponse<pb::WatchResponse>& on_response) {
+    return client_.watch(request, on_response);
+  }
 
   // All leases, and a revision at which that was so.
   absl::Status leases(std::vector<LeaseId>& out, Revision& at);
   absl::Status lease(LeaseId id, bool with_keys, LeaseState& out);
   // There already, or gone already, is done.
-  absl::Status grant(LeaseId id, int64_t ttl);
+  absl::Status grant(LeaseId id, int64_t ttl) { return client_.grant(id, ttl); }
   absl::Status revoke(LeaseId id);
   // Renews all; `gone` are those that the server no longer has.
   absl::Status renew(std::span<const LeaseId> ids, std::vector<LeaseId>& gone);
 
  private:
-  // Runs `rpc` on the channel, which is opened on demand and dropped after a transient error.
-  absl::Status with_channel(const std::function<absl::Status(model::Channel&)>& rpc);
-  template <class Request, class Response>
-  absl::Status call(const Request& request, Response& response);
-  // Reads at revision `at` (0: the latest) and returns the server's revision in `now`.
-  absl::Status probe(Revision at, Revision& now);
-  struct Page;
-  absl::Status read_page(Revision at, Page& page, const KeyFn& visit);
-
-  absl::Status connect();
-
-  const model::Dial dial_;
-  const base::Duration timeout_;
-  std::mutex mutex_;  // of what follows; only shut() looks from another thread
-  std::unique_ptr<model::Channel> channel_;  // null: none
-  bool shut_ = false;
+  client::Client client_;
 };
 
 }  // namespace keelson::migrate::live

@@ -16,7 +16,7 @@ namespace {
 // Follows the usage of the prefixes through the changes of a restore.
 class QuotaForecast {
  public:
-  absl::Status fetch(const std::vector<std::string>& keys, model::Channel& server) {
+  absl::Status fetch(const std::vector<std::string>& keys, Server& server) {
     constexpr int kKeysPerRequest = 100;
     QuotasRequest request;
     for (const std::string& key : keys) {
@@ -85,9 +85,8 @@ absl::Status forecast_quotas(const migrate::State& past, const Plan& plan, bool 
   for (const Step& step : plan.steps) {
     if (step.writes_value()) keys.push_back(step.key);
   }
-  KEELSON_ASSIGN_OR_RETURN(model::Channel* const channel, server.channel());
   QuotaForecast forecast;
-  KEELSON_RETURN_IF_ERROR(forecast.fetch(keys, *channel));
+  KEELSON_RETURN_IF_ERROR(forecast.fetch(keys, server));
   if (forecast.empty()) return absl::OkStatus();
   for (const Step& step : plan.steps) {
     if (step.action != Action::kRemove || !removals_make_room) continue;
@@ -105,9 +104,8 @@ absl::Status forecast_quotas(const migrate::State& past, const Plan& plan, bool 
 }
 
 absl::StatusOr<etcdserverpb::AlarmResponse> list_alarms(Server& server) {
-  KEELSON_ASSIGN_OR_RETURN(model::Channel* const channel, server.channel());
   etcdserverpb::AlarmResponse out;
-  KEELSON_RETURN_IF_ERROR(channel->call(etcdserverpb::AlarmRequest(), out));
+  KEELSON_RETURN_IF_ERROR(server.call(etcdserverpb::AlarmRequest(), out));
   return out;
 }
 
@@ -134,7 +132,8 @@ absl::Status check_store_takes(const migrate::State& past, const Plan& plan, Wri
                                Server& server, std::vector<std::string>& warnings) {
   const auto is_skip = [](const Step& step) { return step.action == Action::kSkip; };
   if (std::ranges::all_of(plan.steps, is_skip)) return absl::OkStatus();
-  const bool has_puts = style.takes_lease || std::ranges::any_of(plan.steps, &Step::writes_value);
+  const bool has_puts =
+      style.pause != nullptr || std::ranges::any_of(plan.steps, &Step::writes_value);
   // A user who may write these keys need not be root, so either question may be refused.
   const absl::StatusOr<etcdserverpb::AlarmResponse> alarms = list_alarms(server);
   if (alarms.ok()) {

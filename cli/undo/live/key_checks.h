@@ -5,15 +5,11 @@
 #include <vector>
 
 #include "cli/migrate/state.h"
+#include "cli/undo/live/plan_writer.h"
 #include "cli/undo/live/server.h"
 #include "cli/undo/plan/plan.h"
 
 namespace keelson::undo {
-
-struct WriteStyle {
-  bool removals_make_room = false;  // they come before a write that a quota would stop
-  bool takes_lease = false;         // that of the controllers, which is a put
-};
 
 // Fails if an alarm or a prefix quota would stop the plan, as the server is now. `warnings`
 // receives what could not be checked.

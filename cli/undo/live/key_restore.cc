@@ -1,24 +1,24 @@
 #include "cli/undo/live/key_restore.h"
 
 #include <algorithm>
-#include <deque>
 #include <set>
 
-#include "absl/strings/match.h"
 #include "api/base/utf8.h"
 #include "api/kubernetes/keys.h"
 #include "cli/undo/live/port_reservation.h"
 #include "cli/undo/live/states.h"
-#include "cli/undo/live/step_writer.h"
 #include "cli/undo/plan/neighbours.h"
 #include "cli/undo/plan/restore_plan.h"
 
 namespace keelson::undo {
 namespace {
 
-bool prefix_is_full(const absl::Status& status) {
-  return absl::IsResourceExhausted(status) &&
-         absl::StrContains(status.message(), " are in use, and the request adds ");
+KeyOutcome outcome_of(const Step& step, WriteOutcome written, const KeyOptions& options) {
+  if (step.action == Action::kSkip) return KeyOutcome::kSkipped;
+  if (written == WriteOutcome::kConflict)
+    return options.skip_existing ? KeyOutcome::kSkipped : KeyOutcome::kConflict;
+  if (step.action == Action::kRemove) return KeyOutcome::kDeleted;
+  return step.action == Action::kCreate ? KeyOutcome::kCreated : KeyOutcome::kReplaced;
 }
 
 }  // namespace
@@ -131,40 +131,13 @@ std::string KeyRestore::reserve_ports() {
   return options_.dry_run ? "" : reserve_node_ports(states(), plan_, values_, server_);
 }
 
-absl::StatusOr<KeyOutcome> KeyRestore::perform(const Step& step) {
-  if (step.action == Action::kSkip) return KeyOutcome::kSkipped;
-  if (!options_.dry_run) {
-    KEELSON_ASSIGN_OR_RETURN(const Write write, prepare_write(step, state_, live_));
-    KEELSON_ASSIGN_OR_RETURN(const WriteOutcome outcome, perform_write(server_, write, values_));
-    if (outcome == WriteOutcome::kConflict)
-      return options_.skip_existing ? KeyOutcome::kSkipped : KeyOutcome::kConflict;
-  }
-  if (step.action == Action::kRemove) return KeyOutcome::kDeleted;
-  return step.action == Action::kCreate ? KeyOutcome::kCreated : KeyOutcome::kReplaced;
-}
-
 absl::Status KeyRestore::run(absl::FunctionRef<void(std::string_view, KeyOutcome)> report) {
-  std::deque<Step> removals;
-  for (const Step& step : plan_.steps) {
-    if (step.action == Action::kRemove) removals.push_back(step);
-  }
-  const auto remove_next = [&]() -> absl::Status {
-    KEELSON_ASSIGN_OR_RETURN(const KeyOutcome outcome, perform(removals.front()));
-    report(removals.front().key, outcome);
-    removals.pop_front();
-    return absl::OkStatus();
+  const auto report_step = [&](const Step& step, WriteOutcome written) {
+    report(step.key, outcome_of(step, written, options_));
   };
-  for (const Step& step : plan_.steps) {
-    if (step.action == Action::kRemove) continue;
-    absl::StatusOr<KeyOutcome> outcome = perform(step);
-    while (prefix_is_full(outcome.status()) && !removals.empty()) {
-      KEELSON_RETURN_IF_ERROR(remove_next());
-      outcome = perform(step);
-    }
-    KEELSON_RETURN_IF_ERROR(outcome.status());
-    report(step.key, *outcome);
-  }
-  while (!removals.empty()) KEELSON_RETURN_IF_ERROR(remove_next());
+  if (!options_.dry_run)
+    return write_plan(plan_, {state_, live_, values_}, kStyle, server_, report_step);
+  for (const Step& step : plan_.steps) report_step(step, WriteOutcome::kDone);
   return absl::OkStatus();
 }
 

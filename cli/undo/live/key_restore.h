@@ -7,6 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "cli/migrate/state.h"
+#include "cli/undo/live/plan_writer.h"
 #include "cli/undo/live/server.h"
 #include "cli/undo/plan/plan.h"
 
@@ -37,6 +38,8 @@ enum class KeyOutcome : uint8_t {
 
 class KeyRestore {
  public:
+  static constexpr WriteStyle kStyle{.removals_make_room = true};
+
   // `past` has the selected keys and no others. All must outlive this object.
   KeyRestore(const KeyOptions& options, const migrate::State& past, const ValueReader& values,
              Server& server)
@@ -51,15 +54,13 @@ class KeyRestore {
   const Plan& plan() const { return plan_; }
   // Call it before run(). Returns the warning of reserve_node_ports().
   std::string reserve_ports();
-  // Deletes last, so a restore that stops halfway has removed nothing. Only a full prefix quota
-  // makes it delete earlier, and no more than the next write needs. Reports no kUnchanged.
+  // Reports each step of the plan, and so no kUnchanged.
   absl::Status run(absl::FunctionRef<void(std::string_view key, KeyOutcome)> report);
 
  private:
   absl::Status check_selection() const;
   absl::Status read_selected_keys();
   absl::Status read_surroundings();
-  absl::StatusOr<KeyOutcome> perform(const Step& step);
 
   const KeyOptions& options_;
   const migrate::State& state_;

@@ -1,22 +1,9 @@
 #include "cli/undo/live/step_writer.h"
 
-#include "absl/strings/match.h"
-#include "api/base/utf8.h"
 #include "api/proto/rpc.pb.h"
 
 namespace keelson::undo {
 namespace {
-
-// A key without its lease would never expire.
-absl::Status ensure_lease(Server& server, const Write& write) {
-  etcdserverpb::LeaseGrantRequest request;
-  request.set_id(write.lease);
-  request.set_ttl(write.lease_ttl_seconds);
-  etcdserverpb::LeaseGrantResponse response;
-  KEELSON_ASSIGN_OR_RETURN(model::Channel* const channel, server.channel());
-  const absl::Status status = channel->call(request, response);
-  return absl::StrContains(status.message(), "lease already exists") ? absl::OkStatus() : status;
-}
 
 // If the comparison fails, the response has the key. 0 stands for one that does not exist.
 void require_unchanged(const std::string& key, Revision mod, etcdserverpb::TxnRequest& txn) {
@@ -85,7 +72,8 @@ absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
                                        const ValueReader& values,
                                        const std::optional<Fence>& fence) {
   constexpr int kAttempts = 3;
-  if (write.lease != 0) KEELSON_RETURN_IF_ERROR(ensure_lease(server, write));
+  // A key without its lease would never expire.
+  if (write.lease != 0) KEELSON_RETURN_IF_ERROR(server.grant(write.lease, write.lease_ttl_seconds));
   etcdserverpb::TxnRequest txn = transaction_of(write, fence);
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     etcdserverpb::TxnResponse response;
@@ -100,20 +88,11 @@ absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
                                   : kv != nullptr && kv->value() == write.value;
     if (has_happened) return WriteOutcome::kDone;
     std::optional<Entry> current;
-    if (kv != nullptr) current = values.read(view_of(*kv));
+    if (kv != nullptr) current = values.read(client::view_of(*kv));
     if (!is_still_planned(write, current ? &*current : nullptr)) break;
     txn.mutable_compare(0)->set_mod_revision(current ? current->mod : 0);
   }
   return WriteOutcome::kConflict;
-}
-
-absl::StatusOr<WriteOutcome> perform_write(Server& server, const Write& write,
-                                           const ValueReader& values,
-                                           const std::optional<Fence>& fence) {
-  absl::StatusOr<WriteOutcome> outcome = try_write(server, write, values, fence);
-  if (outcome.ok()) return outcome;
-  const char* verb = write.step.action == Action::kRemove ? "cannot delete " : "cannot restore ";
-  return base::with_context(verb + base::printable(write.step.key), outcome.status());
 }
 
 }  // namespace keelson::undo

@@ -1,4 +1,4 @@
-// Carries out the steps of a plan through the etcd API. Each is a revision of its own, as
+// Carries out one step of a plan through the etcd API. It is a revision of its own, as
 // Kubernetes expects, and happens only if its key is still as the plan has seen it.
 #pragma once
 
@@ -20,7 +20,7 @@ struct Write {
   LeaseId lease = 0;
   int64_t lease_ttl_seconds = 0;
 };
-// REQUIRES: the step is no kSkip, and `past` has its key unless it is a kRemove. One thread.
+// REQUIRES: `past` has the key if the step writes a value. One thread.
 absl::StatusOr<Write> prepare_write(const Step& step, const migrate::State& past,
                                     const Entries& live);
 
@@ -42,9 +42,5 @@ enum class WriteOutcome : uint8_t {
 absl::StatusOr<WriteOutcome> try_write(Server& server, const Write& write,
                                        const ValueReader& values,
                                        const std::optional<Fence>& fence = std::nullopt);
-// The same for a step of a plan, whose key an error names.
-absl::StatusOr<WriteOutcome> perform_write(Server& server, const Write& write,
-                                           const ValueReader& values,
-                                           const std::optional<Fence>& fence = std::nullopt);
 
 }  // namespace keelson::undo

@@ -10,7 +10,6 @@
 #include "api/base/waiter.h"
 #include "backends/transfer/history/history.h"
 #include "cli/undo/live/key_checks.h"
-#include "cli/undo/live/plan_writer.h"
 #include "cli/undo/live/port_reservation.h"
 #include "cli/undo/live/states.h"
 #include "cli/undo/past/earlier_deletions.h"
@@ -248,10 +247,15 @@ absl::Status UndoJob::prepare() {
   return absl::OkStatus();
 }
 
+WriteStyle UndoJob::write_style() {
+  return {.threads = &with_.parts.threads,
+          .pause = options_.controllers_stopped ? nullptr : &pause_};
+}
+
 absl::Status UndoJob::check_store() {
   std::vector<std::string> warnings;
-  const WriteStyle style{.takes_lease = !options_.controllers_stopped};
-  const absl::Status status = check_store_takes(*state_, plan_, style, with_.server, warnings);
+  const absl::Status status =
+      check_store_takes(*state_, plan_, write_style(), with_.server, warnings);
   for (const std::string& warning : warnings) with_.tell("warning: " + warning);
   return status;
 }
@@ -264,22 +268,23 @@ absl::Status UndoJob::check_controllers() {
 // The controllers have gone on since the first plan, and may have deleted more.
 absl::Status UndoJob::plan_again_and_write(absl::FunctionRef<void()> before_writing,
                                            UndoOutcome& outcome) {
-  ControllerPause* const pause = options_.controllers_stopped ? nullptr : &pause_;
+  const WriteStyle style = write_style();
   request_.confirmed = overwritten_by(plan_, live_);
-  KEELSON_RETURN_IF_ERROR(refresh_live(planned_keys(), pause));
+  KEELSON_RETURN_IF_ERROR(refresh_live(planned_keys(), style.pause));
   plan_ = plan_undo(states(), request_);
-  std::vector<Write> writes;
-  for (const Step& step : plan_.steps) {
-    KEELSON_ASSIGN_OR_RETURN(writes.emplace_back(), prepare_write(step, *state_, live_));
-  }
   KEELSON_ASSIGN_OR_RETURN(outcome.revision_before, with_.server.revision(options_.root));
   before_writing();
   const std::string unreserved = reserve_node_ports(states(), plan_, with_.values, with_.server);
   if (!unreserved.empty()) with_.tell("warning: " + unreserved);
-  const auto progress = [&](size_t done) { with_.progress("writing", done, writes.size()); };
-  KEELSON_ASSIGN_OR_RETURN(
-      outcome.conflicts,
-      write_plan({with_.server, with_.values, with_.parts.threads, pause, progress}, writes));
+  size_t done = 0;
+  std::vector<std::string> conflicts;
+  const auto report = [&](const Step& step, WriteOutcome result) {
+    if (result == WriteOutcome::kConflict) conflicts.push_back(step.key);
+    with_.progress("writing", ++done, plan_.steps.size());
+  };
+  KEELSON_RETURN_IF_ERROR(
+      write_plan(plan_, {*state_, live_, with_.values}, style, with_.server, report));
+  outcome.conflicts = std::move(conflicts);
   return absl::OkStatus();
 }
 

@@ -10,6 +10,7 @@
 
 #include "backends/transfer/history/selection.h"
 #include "cli/undo/live/controller_pause.h"
+#include "cli/undo/live/plan_writer.h"
 #include "cli/undo/past/past.h"
 #include "cli/undo/plan/undo_plan.h"
 
@@ -82,6 +83,7 @@ class UndoJob {
   // Returns EarlierDeletions::before_unfinished.
   std::optional<Revision> note_earlier_deletions();
   absl::Status include_unfinished_deletions();
+  WriteStyle write_style();
   absl::Status plan_again_and_write(absl::FunctionRef<void()> before_writing, UndoOutcome& outcome);
   absl::Status await_controllers(UndoOutcome& outcome);
 

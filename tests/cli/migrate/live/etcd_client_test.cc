@@ -22,6 +22,7 @@ struct Keys {
       mvccpb::KeyValue& kv = *response.add_kvs();
       kv.set_key(at->first);
       kv.set_value(at->second);
+      response.set_more(std::next(at) != keys.end());
     }
     if (response.ByteSizeLong() <= kMost) return absl::OkStatus();
     return absl::ResourceExhaustedError("grpc: received message larger than max (N vs. 67108864)");
