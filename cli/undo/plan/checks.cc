@@ -40,10 +40,14 @@ std::vector<int64_t> pod_ordinals(const Entries& entries, const ObjectKey& set) 
   return out;
 }
 
+bool is_bound(const kubernetes::VolumeBinding& binding) {
+  return !binding.claim_uid.empty() && !binding.released;
+}
+
 // "" unless the object is a claim or a volume, and bound.
 std::string describe_use(const Object& object) {
   if (!object.volume.empty()) return "it is bound to the volume " + object.volume;
-  if (!object.binding || object.binding->claim_uid.empty() || object.binding->released) return "";
+  if (!object.binding || !is_bound(*object.binding)) return "";
   return "it is bound to the claim " + object.binding->claim_name + " in " +
          object.binding->claim_namespace;
 }
@@ -53,15 +57,43 @@ bool keeps_binding(const Object& past, const Object& live) {
   return past.binding->claim_uid == live.binding->claim_uid;
 }
 
+bool loses_retention(const Object& past, const Object& live) {
+  if (!past.binding || !live.binding) return false;
+  return past.binding->erased_when_released && !live.binding->erased_when_released;
+}
+
+// An opaque claim may be the one.
+bool may_be_claim_of(const kubernetes::VolumeBinding& binding, const Entry* claim) {
+  if (claim == nullptr) return false;
+  return claim->object == nullptr || claim->object->uid == binding.claim_uid;
+}
+
+// Nothing for the data of another client than kube-apiserver, whatever its key looks like.
+std::optional<ObjectKey> object_at(const States& states, std::string_view key, const Entry& entry) {
+  return entry.is_plain_data() ? std::nullopt : states.parse(key);
+}
+
+bool is_object_in(const States& states, std::string_view key, const Entry& entry,
+                  std::string_view directory) {
+  return !entry.is_plain_data() && states.is_in(key, directory);
+}
+
+// Whether the step takes a live object away, by removing it or by giving its key to another.
+bool ends_live_object(const States& states, const Step& step) {
+  if (step.action == Action::kRemove) return true;
+  if (step.action == Action::kSkip) return false;
+  const Entry* live = find_entry(states.live, step.key);
+  return live != nullptr && compare_identity(states.past.at(step.key), *live) != Identity::kSame;
+}
+
 // kube-apiserver refuses the same change, because it could not read the objects of that version.
 std::optional<Finding> check_definition(std::string_view key, const Entry& past,
                                         const Entry& live) {
-  const auto is_definition = [](const Entry& each) {
-    return each.object && each.object->definition;
-  };
-  if (!is_definition(past) || !is_definition(live)) return std::nullopt;
-  for (const std::string& version : live.object->definition->stored_versions) {
-    if (std::ranges::count(past.object->definition->stored_versions, version) > 0) continue;
+  const std::optional<kubernetes::Definition>& then = known_of(past).definition;
+  const std::optional<kubernetes::Definition>& now = known_of(live).definition;
+  if (!then || !now) return std::nullopt;
+  for (const std::string& version : now->stored_versions) {
+    if (std::ranges::count(then->stored_versions, version) > 0) continue;
     return found(Hazard::kUnknownVersion, key,
                  "objects have been stored in the version " + version + " since");
   }
@@ -80,13 +112,12 @@ std::optional<Finding> check_version(std::string_view key, const Object& past, c
                  live.node.empty() ? "it has run since, and would run again"
                                    : "it has been scheduled to " + live.node + " since");
   }
-  const bool loses_retention = past.binding && past.binding->erased_when_released && live.binding &&
-                               !live.binding->erased_when_released;
-  if (loses_retention)
+  if (loses_retention(past, live))
     return found(Hazard::kVolumeInUse, key, "its reclaim policy would no longer be Retain");
+  // Its deletion ends, so the finalizer that kube-apiserver added for that has no more work.
+  if (live.terminating) return std::nullopt;
   for (const std::string& finalizer : live.finalizers) {
-    // Its deletion ends, so the finalizer that kube-apiserver added for that has no more work.
-    if (live.terminating || std::ranges::count(past.finalizers, finalizer) > 0) continue;
+    if (std::ranges::count(past.finalizers, finalizer) > 0) continue;
     return found(Hazard::kFinalizer, key, "it would lose the finalizer " + finalizer);
   }
   return std::nullopt;
@@ -116,30 +147,40 @@ std::string describe_readability(const Entry& past) {
 
 }  // namespace
 
+bool is_erased_when_released(const Object& volume) {
+  return volume.binding && volume.binding->erased_when_released;
+}
+
+bool is_being_erased(const Object& volume) {
+  return is_erased_when_released(volume) && volume.binding->released;
+}
+
 Checks::Checks(States states, const NamedKeys& named)
     : states_(std::move(states)),
       named_(named),
       past_(states_.past, states_.root),
       live_(states_.live, states_.root) {
   for (const auto& [key, entry] : states_.live) {
-    if (entry.object == nullptr || !states_.parse(key)) continue;
-    for (const std::string& address : entry.object->addresses) live_users_.emplace(address, key);
-    if (entry.object->binding && !entry.object->binding->disk.empty())
-      live_users_.emplace(entry.object->binding->disk, key);
+    if (!object_at(states_, key, entry)) continue;
+    const Object& object = known_of(entry);
+    for (const std::string& address : object.addresses) live_users_.emplace(address, key);
+    if (object.binding && !object.binding->disk.empty())
+      live_users_.emplace(object.binding->disk, key);
   }
 }
 
 std::optional<Finding> Checks::check_own_replacement(std::string_view key) const {
   if (std::optional<Finding> held = check_holder(key)) return held;
   const Entry &past = *find_entry(states_.past, key), &live = *find_entry(states_.live, key);
-  const std::optional<ObjectKey> object = states_.parse(key);
-  if (!object || live.is_plain_data()) return std::nullopt;
+  const std::optional<ObjectKey> object = object_at(states_, key, live);
+  if (!object) return std::nullopt;
   if (past.object != nullptr && live.object != nullptr)
     return check_version(key, *past.object, *live.object);
   if (compare_identity(past, live) != Identity::kSame)
     return unreadable(key, "it may have been created again");
-  if (object->directory == kubernetes::kClaims || object->directory == kubernetes::kVolumes)
-    return unreadable(key, "its volume may be in use");
+  const bool is_storage =
+      object->directory == kubernetes::kClaims || object->directory == kubernetes::kVolumes;
+  if (is_storage) return unreadable(key, "its volume may be in use");
   if (object->directory == kubernetes::kDefinitions)
     return unreadable(key, "it may have stored a newer version since");
   return std::nullopt;
@@ -148,8 +189,8 @@ std::optional<Finding> Checks::check_own_replacement(std::string_view key) const
 std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
   if (std::optional<Finding> held = check_holder(key)) return held;
   const Entry& live = *find_entry(states_.live, key);
-  const std::optional<ObjectKey> object = states_.parse(key);
-  if (!object || live.is_plain_data()) return std::nullopt;
+  const std::optional<ObjectKey> object = object_at(states_, key, live);
+  if (!object) return std::nullopt;
   if (live.is_opaque()) return unreadable(key, "it may have a finalizer");
   const std::string use = describe_use(*live.object);
   if (!live.object->finalizers.empty()) {
@@ -158,7 +199,9 @@ std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
                      (use.empty() ? "" : ", and " + use));
   }
   if (!use.empty()) return found(Hazard::kVolumeInUse, key, use);
-  if (!live.object->node.empty() && live.object->controller() == nullptr)
+  const bool is_bare_pod_on_node =
+      !live.object->node.empty() && live.object->controller() == nullptr;
+  if (is_bare_pod_on_node)
     return found(Hazard::kHasRun, key, "it is on a node, and only `kubectl delete` lets it stop");
   if (object->is_container())
     return found(Hazard::kFinalizer, key, "its objects would stay behind without a finalizer");
@@ -168,12 +211,14 @@ std::optional<Finding> Checks::check_own_removal(std::string_view key) const {
 // The garbage collector honours finalizers, but they would delete the volume or the load balancer.
 // And one that the plan leaves alone for its other UID would be lost in both versions.
 bool Checks::is_worth_keeping(std::string_view dependent) const {
-  if (named_.contains(dependent) && !unwritten_dependents_.contains(dependent)) return false;
+  const bool is_replaced_too =
+      named_.contains(dependent) && !unwritten_dependents_.contains(dependent);
+  if (is_replaced_too) return false;
   if (derivation_of(states_.live, states_.root, dependent) != Derivation::kNone) return false;
-  const Entry &live = *find_entry(states_.live, dependent),
-              *past = find_entry(states_.past, dependent);
-  return !describe_use(*live.object).empty() || !live.object->finalizers.empty() ||
-         states_.parse(dependent)->is_container() || past != nullptr;
+  if (states_.past.contains(dependent)) return true;
+  if (states_.parse(dependent)->is_container()) return true;
+  const Object& live = known_of(*find_entry(states_.live, dependent));
+  return !describe_use(live).empty() || !live.finalizers.empty();
 }
 
 // An object that did not exist then can only be named to have it deleted.
@@ -207,14 +252,11 @@ std::optional<Finding> Checks::check_dependents(std::string_view key) const {
 bool Checks::protect_unwritten_dependents(const Plan& plan) {
   const size_t known = unwritten_dependents_.size();
   for (const Step& step : plan.steps) {
-    const Entry *past = find_entry(states_.past, step.key),
-                *live = find_entry(states_.live, step.key);
-    if (step.action == Action::kSkip || live == nullptr) continue;
-    const bool ends_object = past == nullptr || compare_identity(*past, *live) != Identity::kSame;
-    if (!ends_object) continue;
+    if (!ends_live_object(states_, step)) continue;
     for (const std::string_view dependent : all_dependents(step.key)) {
-      const bool is_wanted_back = named_.contains(dependent) && !is_named_for_deletion(dependent);
-      if (is_wanted_back && !is_written(dependent)) unwritten_dependents_.insert(dependent);
+      if (is_written(dependent)) continue;
+      const bool is_wanted_back = named_.contains(dependent) && states_.past.contains(dependent);
+      if (is_wanted_back) unwritten_dependents_.insert(dependent);
     }
   }
   if (unwritten_dependents_.size() == known) return false;
@@ -224,20 +266,16 @@ bool Checks::protect_unwritten_dependents(const Plan& plan) {
 }
 
 std::optional<Finding> Checks::check_lease(std::string_view key) const {
-  const std::optional<ObjectKey> object = states_.parse(key);
-  const Entry* entry = find_entry(states_.past.contains(key) ? states_.past : states_.live, key);
-  const bool is_lease =
-      object && object->directory == kubernetes::kLeases && !entry->is_plain_data();
-  if (!is_lease) return std::nullopt;
+  const Entry& entry = *find_entry(states_.past.contains(key) ? states_.past : states_.live, key);
+  if (!is_object_in(states_, key, entry, kubernetes::kLeases)) return std::nullopt;
   return found(Hazard::kLeaderLease, key, "setting back a Lease could make two leaders");
 }
 
 // Nothing tells a lock or a leader's key from other data with a lease, except for an Event.
 std::optional<Finding> Checks::check_holder(std::string_view key) const {
   const Entry& live = *find_entry(states_.live, key);
-  const std::optional<ObjectKey> object = states_.parse(key);
-  const bool is_event = object && object->directory == kubernetes::kEvents && !live.is_plain_data();
-  if (live.lease == 0 || is_event) return std::nullopt;
+  if (live.lease == 0) return std::nullopt;
+  if (is_object_in(states_, key, live, kubernetes::kEvents)) return std::nullopt;
   return found(Hazard::kHeld, key,
                absl::StrCat("a client holds it through the lease ", absl::Hex(live.lease)));
 }
@@ -246,7 +284,8 @@ std::optional<Finding> Checks::check_holder(std::string_view key) const {
 // not know of its turn, and so block the others for as long as it keeps that lease alive.
 std::optional<Finding> Checks::check_lock_queue(std::string_view key) const {
   const LeaseId lease = find_entry(states_.past, key)->lease;
-  if (lease == 0 || !key.ends_with(absl::StrCat("/", absl::Hex(lease)))) return std::nullopt;
+  if (lease == 0) return std::nullopt;
+  if (!key.ends_with(absl::StrCat("/", absl::Hex(lease)))) return std::nullopt;
   return found(Hazard::kHeld, key, "it would take a lock for a client that has left it");
 }
 
@@ -285,25 +324,27 @@ std::optional<Finding> Checks::check_api_server_key(std::string_view key) const 
 
 std::optional<Finding> Checks::check_end_of_live_object(std::string_view key) const {
   const Entry* live = find_entry(states_.live, key);
-  if (live != nullptr && !live->is_terminating() && find_entry(states_.past, key)->is_terminating())
+  if (live == nullptr) return std::nullopt;
+  if (find_entry(states_.past, key)->is_terminating() && !live->is_terminating())
     return found(Hazard::kTerminating, key, "it was being deleted then, and would be again");
   return changes_owners(key) ? check_owners(key) : std::nullopt;
 }
 
 std::string_view Checks::other_user(std::string_view key, const std::string& resource) const {
   const std::optional<ObjectKey> object = states_.parse(key);
-  for (auto [user, end] = live_users_.equal_range(resource); object && user != end; ++user) {
-    const bool gives_it_up = is_written(user->second) || removed_.contains(user->second);
-    if (user->second != key && !gives_it_up && states_.parse(user->second)->root == object->root)
-      return user->second;
+  if (!object) return "";
+  for (auto [each, end] = live_users_.equal_range(resource); each != end; ++each) {
+    const std::string_view user = each->second;
+    if (user == key) continue;
+    const bool gives_it_up = is_written(user) || removed_.contains(user);
+    if (gives_it_up) continue;
+    if (states_.parse(user)->root == object->root) return user;
   }
   return "";
 }
 
 std::optional<Finding> Checks::check_addresses(std::string_view key) const {
-  const Entry& past = *find_entry(states_.past, key);
-  if (past.object == nullptr) return std::nullopt;
-  for (const std::string& address : past.object->addresses) {
+  for (const std::string& address : past_object(key).addresses) {
     const std::string_view user = other_user(key, address);
     if (user.empty()) continue;
     return found(
@@ -315,13 +356,13 @@ std::optional<Finding> Checks::check_addresses(std::string_view key) const {
 
 // The controller acts on the pods that are too many, and finds their claims by name.
 std::optional<Finding> Checks::check_scale_down(std::string_view key) const {
+  if (!states_.is_in(key, kStatefulSets)) return std::nullopt;
   const std::optional<ObjectKey> set = states_.parse(key);
-  if (!set || set->directory != kStatefulSets) return std::nullopt;
   const Entry& past = *find_entry(states_.past, key);
   const std::vector<int64_t> ordinals = pod_ordinals(states_.live, *set);
   if (past.is_opaque() && !ordinals.empty())
     return unreadable(key, "it may scale down and delete claims");
-  if (past.object == nullptr || !past.object->scaling) return std::nullopt;
+  if (!known_of(past).scaling) return std::nullopt;
   for (const int64_t ordinal : ordinals) {
     if (past.object->scaling->keeps(ordinal)) continue;
     for (const std::string& claim_template : past.object->scaling->claim_templates) {
@@ -330,7 +371,8 @@ std::optional<Finding> Checks::check_scale_down(std::string_view key) const {
       const std::string claim =
           ObjectKey{set->root, kubernetes::kClaims, set->name_space, name}.key();
       const bool will_exist = states_.live.contains(claim) || is_written(claim);
-      if (!will_exist || is_named_for_deletion(claim)) continue;
+      if (!will_exist) continue;
+      if (is_named_for_deletion(claim)) continue;
       return found(
           Hazard::kDependentInUse, key,
           "it would scale down and delete " + states_.describe(claim) +
@@ -340,16 +382,22 @@ std::optional<Finding> Checks::check_scale_down(std::string_view key) const {
   return std::nullopt;
 }
 
+const Object& Checks::past_object(std::string_view key) const {
+  return known_of(*find_entry(states_.past, key));
+}
+
 const Entry* Checks::after_writes(std::string_view key) const {
   const Entry* entry = find_entry(is_written(key) ? states_.past : states_.live, key);
-  return entry == nullptr || entry->is_terminating() ? nullptr : entry;
+  if (entry == nullptr) return nullptr;
+  return entry->is_terminating() ? nullptr : entry;
 }
 
 std::optional<Finding> Checks::check_containers(std::string_view key) const {
-  const std::optional<ObjectKey> object = states_.parse(key);
-  if (!object || find_entry(states_.past, key)->is_plain_data()) return std::nullopt;
+  const std::optional<ObjectKey> object = object_at(states_, key, *find_entry(states_.past, key));
+  if (!object) return std::nullopt;
   for (const std::string& container : {object->namespace_key(), object->definition_key()}) {
-    if (container.empty() || after_writes(container) != nullptr) continue;
+    if (container.empty()) continue;
+    if (after_writes(container) != nullptr) continue;
     return found(Hazard::kContainerGone, key, states_.describe(container) + " is gone");
   }
   return std::nullopt;
@@ -358,11 +406,12 @@ std::optional<Finding> Checks::check_containers(std::string_view key) const {
 std::optional<Finding> Checks::check_stored_version(std::string_view key) const {
   const Entry& past = *find_entry(states_.past, key);
   const std::optional<ObjectKey> object = states_.parse(key);
-  const Entry* definition = object ? after_writes(object->definition_key()) : nullptr;
-  if (past.object == nullptr || definition == nullptr || definition->object == nullptr)
-    return std::nullopt;
-  const std::optional<kubernetes::Definition>& known = definition->object->definition;
-  if (!known || std::ranges::count(known->versions, past.object->version) > 0) return std::nullopt;
+  if (!object || past.object == nullptr) return std::nullopt;
+  const Entry* definition = after_writes(object->definition_key());
+  if (definition == nullptr) return std::nullopt;
+  const std::optional<kubernetes::Definition>& known = known_of(*definition).definition;
+  if (!known) return std::nullopt;
+  if (std::ranges::count(known->versions, past.object->version) > 0) return std::nullopt;
   return found(Hazard::kUnknownVersion, key,
                "its definition no longer has the version " + past.object->version +
                    ", so listing its resource would fail");
@@ -370,7 +419,8 @@ std::optional<Finding> Checks::check_stored_version(std::string_view key) const 
 
 bool Checks::changes_owners(std::string_view key) const {
   const Entry &past = *find_entry(states_.past, key), *live = find_entry(states_.live, key);
-  if (live == nullptr || live->object == nullptr || past.object == nullptr) return false;
+  if (live == nullptr) return false;
+  if (live->object == nullptr || past.object == nullptr) return false;
   constexpr auto kUid = &kubernetes::OwnerReference::uid;
   return !std::ranges::equal(past.object->owners, live->object->owners, {}, kUid, kUid);
 }
@@ -378,58 +428,61 @@ bool Checks::changes_owners(std::string_view key) const {
 bool Checks::owner_will_exist(std::string_view key, const kubernetes::OwnerReference& owner) const {
   if (const std::string_view past = past_.find_owner(key, owner); is_written(past)) return true;
   const std::string_view live = live_.find_owner(key, owner);
-  return !live.empty() && !is_written(live) && after_writes(live) != nullptr;
+  if (live.empty()) return false;
+  if (is_written(live)) return false;  // and so becomes another object than this owner
+  return after_writes(live) != nullptr;
 }
 
 std::optional<Finding> Checks::check_owners(std::string_view key) const {
-  const Entry& past = *find_entry(states_.past, key);
-  if (past.object == nullptr || past.object->owners.empty()) return std::nullopt;
+  const std::vector<kubernetes::OwnerReference>& owners = past_object(key).owners;
+  if (owners.empty()) return std::nullopt;
   const auto will_exist = [&](const auto& owner) { return owner_will_exist(key, owner); };
-  if (std::ranges::any_of(past.object->owners, will_exist)) return std::nullopt;
-  const kubernetes::OwnerReference& owner = past.object->owners.front();
+  if (std::ranges::any_of(owners, will_exist)) return std::nullopt;
+  const kubernetes::OwnerReference& owner = owners.front();
   return found(Hazard::kOwnerGone, key,
                "its owner, the " + owner.kind + " " + owner.name +
                    ", is gone or has another UID, so the garbage collector would delete it");
 }
 
 std::optional<Finding> Checks::check_volume(std::string_view key) const {
-  const Entry& past = *find_entry(states_.past, key);
+  const Object& volume = past_object(key);
+  if (!volume.binding) return std::nullopt;
   const std::optional<ObjectKey> object = states_.parse(key);
-  if (!object || past.object == nullptr || !past.object->binding) return std::nullopt;
-  const kubernetes::VolumeBinding& binding = *past.object->binding;
+  if (!object) return std::nullopt;
+  const kubernetes::VolumeBinding& binding = *volume.binding;
   if (const std::string_view user = other_user(key, binding.disk); !user.empty())
     return found(Hazard::kVolumeTaken, key, "its disk now belongs to " + states_.describe(user));
-  if (!binding.erased_when_released || binding.claim_uid.empty()) return std::nullopt;
+  if (!binding.erased_when_released) return std::nullopt;
+  if (binding.claim_uid.empty()) return std::nullopt;
   const std::string claim_key =
       ObjectKey{object->root, kubernetes::kClaims, binding.claim_namespace, binding.claim_name}
           .key();
-  const Entry* claim = after_writes(claim_key);
-  if (claim != nullptr && (claim->object == nullptr || claim->object->uid == binding.claim_uid))
-    return std::nullopt;
+  if (may_be_claim_of(binding, after_writes(claim_key))) return std::nullopt;
   return found(Hazard::kVolumeErased, key,
                "its driver would erase it, because " + states_.describe(claim_key) + " is gone");
 }
 
 std::optional<Finding> Checks::check_claim(std::string_view key) const {
-  const Entry& past = *find_entry(states_.past, key);
+  const Object& claim = past_object(key);
+  if (claim.volume.empty()) return std::nullopt;
   const std::optional<ObjectKey> object = states_.parse(key);
-  if (!object || past.object == nullptr || past.object->volume.empty()) return std::nullopt;
-  const std::string subject = "its volume " + past.object->volume;
+  if (!object) return std::nullopt;
+  const std::string subject = "its volume " + claim.volume;
   const Entry* volume =
-      after_writes(ObjectKey{object->root, kubernetes::kVolumes, "", past.object->volume}.key());
+      after_writes(ObjectKey{object->root, kubernetes::kVolumes, "", claim.volume}.key());
   if (volume == nullptr) {
     return found(Hazard::kVolumeGone, key,
                  subject + " is gone, so the claim will be Lost. Create a volume of that name " +
                      "from a backup of its contents, or delete the claim");
   }
-  if (volume->object == nullptr || !volume->object->binding) return std::nullopt;
+  if (!known_of(*volume).binding) return std::nullopt;
   const kubernetes::VolumeBinding& binding = *volume->object->binding;
-  if (!binding.claim_name.empty() && binding.claim_uid != past.object->uid) {
+  if (!binding.claim_name.empty() && binding.claim_uid != claim.uid) {
     return found(Hazard::kVolumeTaken, key,
                  subject + " belongs to another claim, " + binding.claim_name + " in " +
                      binding.claim_namespace + ", so this one will be Lost");
   }
-  if (!binding.released || !binding.erased_when_released) return std::nullopt;
+  if (!is_being_erased(*volume->object)) return std::nullopt;
   return found(Hazard::kVolumeGone, key, subject + " is released, and may be erased already");
 }
 

@@ -14,6 +14,10 @@
 
 namespace keelson::undo {
 
+// False for other objects than volumes.
+bool is_erased_when_released(const kubernetes::Object& volume);
+bool is_being_erased(const kubernetes::Object& volume);
+
 // Not thread-safe. The keys that it is given must be in the states that the check reads.
 class Checks {
  public:
@@ -66,6 +70,7 @@ class Checks {
   std::optional<Finding> check_end_of_live_object(std::string_view key) const;
 
   std::optional<Finding> check_holder(std::string_view key) const;
+  const kubernetes::Object& past_object(std::string_view key) const;
   // Null if the key will be absent, or its object is being deleted.
   const Entry* after_writes(std::string_view key) const;
   bool owner_will_exist(std::string_view key, const kubernetes::OwnerReference& owner) const;

@@ -11,4 +11,11 @@ using history::Identity;
 using history::Readability;
 using history::ValueReader;
 
+// What is known of the entry's object. Of one that is opaque or plain data, nothing: it has no
+// owners, finalizers, volume or addresses.
+inline const kubernetes::Object& known_of(const Entry& entry) {
+  static const kubernetes::Object kNothing{};
+  return entry.object != nullptr ? *entry.object : kNothing;
+}
+
 }  // namespace keelson::undo

@@ -33,13 +33,6 @@ void Plan::leave_out(Finding finding) {
   findings.push_back(std::move(finding));
 }
 
-bool Plan::refuses(std::optional<Finding> finding, const NamedKeys& named) {
-  if (!finding) return false;
-  const bool is_overridden = naming_overrides(finding->hazard) && named.contains(finding->key);
-  is_overridden ? warn(std::move(finding)) : leave_out(*std::move(finding));
-  return !is_overridden;
-}
-
 std::string Finding::text(const States& states) const {
   return states.describe(key) + (left_out ? " is left out: " : ": ") + base::printable(reason);
 }

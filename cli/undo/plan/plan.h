@@ -1,5 +1,5 @@
 // The writes that bring keys of a running store back to an earlier state, and what speaks against
-// others. undo_plan.h and restore_plan.h make one. Plain values.
+// others. planner.h makes one. Plain values.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +24,11 @@ struct States {
   // The result points into `key`.
   std::optional<kubernetes::ObjectKey> parse(std::string_view key) const {
     return kubernetes::parse_object_key(key, root);
+  }
+  // Whether it is the key of an object with this ObjectKey::directory.
+  bool is_in(std::string_view key, std::string_view directory) const {
+    const std::optional<kubernetes::ObjectKey> object = parse(key);
+    return object && object->directory == directory;
   }
   std::string describe(std::string_view key) const { return history::describe_key(key, root); }
 };
@@ -100,8 +105,6 @@ struct Plan {
 
   void warn(std::optional<Finding> finding);
   void leave_out(Finding finding);
-  // Records the finding, if there is one, and returns whether it leaves the write out.
-  bool refuses(std::optional<Finding> finding, const NamedKeys& named);
 };
 
 }  // namespace keelson::undo

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/undo/plan/checks.h"
-#include "cli/undo/plan/derived.h"
-#include "cli/undo/plan/order.h"
+#include "cli/undo/plan/planner.h"
 #include "cli/undo/plan/undo_scope.h"
 
 namespace keelson::undo {
@@ -17,9 +15,9 @@ using kubernetes::ObjectKey;
 std::optional<Finding> check_cluster(const States& states) {
   const std::string key = ObjectKey{states.root, kubernetes::kNamespaces, "", "kube-system"}.key();
   const Entry *past = find_entry(states.past, key), *live = find_entry(states.live, key);
-  const bool is_the_same = past != nullptr && live != nullptr
-                               ? compare_identity(*past, *live) != Identity::kOther
-                               : past == live;
+  const bool is_in_both = past != nullptr && live != nullptr;
+  const bool is_the_same =
+      is_in_both ? compare_identity(*past, *live) != Identity::kOther : past == live;
   if (is_the_same) return std::nullopt;
   return Finding{Hazard::kOtherCluster, key,
                  "it is not the same at that point, which is therefore of another cluster. To copy "
@@ -27,76 +25,81 @@ std::optional<Finding> check_cluster(const States& states) {
 }
 
 bool have_same_body(const Entry& a, const Entry& b) {
-  return a.object != nullptr && b.object != nullptr && a.object->body == b.object->body;
+  if (a.object == nullptr || b.object == nullptr) return false;
+  return a.object->body == b.object->body;
 }
 
-class UndoPlanner {
- public:
-  UndoPlanner(const States& states, const UndoRequest& request, Checks& checks)
-      : states_(states), request_(request), checks_(checks) {}
+bool has_survived(const Entry& past, const Entry* live) {
+  if (live == nullptr) return false;
+  if (live->is_terminating()) return false;
+  return compare_identity(past, *live) != Identity::kOther;
+}
 
-  Plan plan() && {
-    if (refuses(check_cluster(states_))) return std::move(plan_);
-    const std::set<std::string_view> scope =
-        find_scope(states_, checks_.past_ownership(), request_);
-    for (const std::string_view key : scope) consider(std::string(key));
-    for (const auto& [key, entry] : states_.live) {
-      if (request_.mistake == Mistake::kChange && !states_.past.contains(key))
-        consider_removal(key);
-    }
-    order_steps(states_, checks_.past_ownership(), candidates_);
-    for (const Step& step : candidates_) {
-      if (step.writes_value()) {
-        if (!fits_surroundings(step.key) || refuses(check_confirmed(step))) continue;
-        checks_.will_write(step.key);
-      }
-      plan_.steps.push_back(step);
-    }
-    add_warnings(scope);
-    return std::move(plan_);
-  }
+// Whether the live object is again as it was before the step, when it was `bad`.
+bool has_relapsed(const States& states, const Step& step, const Entry& live, const Entry& bad) {
+  if (step.action == Action::kRemove) return true;
+  if (have_same_body(live, states.past.at(step.key))) return false;
+  return have_same_body(live, bad);
+}
+
+class UndoRules final : public Planner {
+ public:
+  UndoRules(const States& states, const UndoRequest& request)
+      : Planner(states, request.named, Misfits::kDropped), request_(request) {}
 
  private:
-  bool is_named(const std::string& key) const { return request_.named.contains(key); }
-  Derivation derivation(const Entries& entries, const std::string& key) const {
-    return derivation_of(entries, states_.root, key);
+  void propose_steps() override {
+    if (refuses(check_cluster(states()))) return;
+    scope_ = find_scope(states(), checks().past_ownership(), request_);
+    for (const std::string_view key : scope_) consider(std::string(key));
+    if (!undoes_change()) return;
+    for (const auto& [key, entry] : states().live) {
+      if (!states().past.contains(key)) consider_removal(key, entry);
+    }
   }
 
-  bool refuses(std::optional<Finding> finding) {
-    return plan_.refuses(std::move(finding), request_.named);
+  bool undoes_change() const { return request_.mistake == Mistake::kChange; }
+  bool is_derived(const std::string& key) const { return derivation(key) != Derivation::kNone; }
+  bool is_left_to_controllers(const std::string& key) const {
+    return is_derived(key) && !is_named(key);
   }
 
   // Call it after all other checks: what they refuse was not shown as a step either.
-  std::optional<Finding> check_confirmed(const Step& step) const {
-    const bool overwrites = step.action == Action::kReplace || step.action == Action::kRemove;
-    if (!overwrites || !request_.confirmed) return std::nullopt;
-    const auto shown = request_.confirmed->find(step.key);
-    if (shown != request_.confirmed->end() && shown->second == states_.live.at(step.key).create)
-      return std::nullopt;
-    return Finding{Hazard::kNotConfirmed, step.key, "it changed after the plan was shown"};
+  std::optional<Finding> check_confirmed(const std::string& overwritten) const {
+    if (!request_.confirmed) return std::nullopt;
+    const auto shown = request_.confirmed->find(overwritten);
+    const bool was_shown = shown != request_.confirmed->end();
+    if (was_shown && shown->second == states().live.at(overwritten).create) return std::nullopt;
+    return Finding{Hazard::kNotConfirmed, overwritten, "it changed after the plan was shown"};
   }
 
   bool is_live_with_its_uid(std::string_view key) const {
-    const Entry* live = find_entry(states_.live, key);
-    return live != nullptr &&
-           compare_identity(*find_entry(states_.past, key), *live) == Identity::kSame;
+    const Entry *past = find_entry(states().past, key), *live = find_entry(states().live, key);
+    if (past == nullptr || live == nullptr) return false;
+    return compare_identity(*past, *live) == Identity::kSame;
+  }
+
+  // By an earlier undo or restore: its key was created again, but its UID is the old one.
+  bool was_brought_back(std::string_view key) const {
+    if (!is_live_with_its_uid(key)) return false;
+    return find_entry(states().live, key)->create != find_entry(states().past, key)->create;
   }
 
   // A Job that is named may have been started by hand, and no controller would start it again.
   bool is_made_anew(const std::string& key) const {
-    const bool is_named_job = is_named(key) && states_.parse(key)->directory == "jobs";
-    return derivation(states_.past, key) == Derivation::kMadeAnew && !is_named_job;
+    if (is_named(key) && states().is_in(key, "jobs")) return false;
+    return derivation(key) == Derivation::kMadeAnew;
   }
 
   void consider(const std::string& key) {
-    const Entry &past = states_.past.at(key), *live = find_entry(states_.live, key);
-    if (refuses(checks_.check_lease(key))) return;
+    const Entry &past = states().past.at(key), *live = find_entry(states().live, key);
+    if (refuses(checks().check_lease(key))) return;
     if (past.is_terminating()) {
-      report_earlier_deletion(key, live);
+      report_earlier_deletion(key);
     } else if (live != nullptr && has_same_content(past, *live)) {
-      ++plan_.unchanged;
+      ++plan().unchanged;
     } else if (is_made_anew(key)) {
-      ++plan_.left_to_controllers;
+      ++plan().left_to_controllers;
     } else if (live == nullptr) {
       consider_missing(key, past);
     } else if (compare_identity(past, *live) != Identity::kSame) {
@@ -108,59 +111,62 @@ class UndoPlanner {
     }
   }
 
+  // Whether the operator would want to know that this object stays away.
+  bool is_missed(const std::string& key) const {
+    if (is_named(key)) return true;
+    if (is_derived(key)) return false;
+    if (!is_live_with_its_uid(key)) return true;
+    return states().live.at(key).is_terminating();
+  }
+
   // Its value at that point would only end in the same deletion.
-  void report_earlier_deletion(const std::string& key, const Entry* live) {
-    const bool is_back = is_live_with_its_uid(key) && !live->is_terminating();
-    const bool is_missed = !is_back && derivation(states_.past, key) == Derivation::kNone;
-    if (!is_named(key) && !is_missed) return;
-    const std::string remedy = request_.mistake == Mistake::kDeletion
-                                   ? "to have it back, first run undo with its name alone"
-                                   : "go further back";
-    plan_.leave_out({Hazard::kTerminating, key, "it was being deleted then; " + remedy});
+  void report_earlier_deletion(const std::string& key) {
+    if (!is_missed(key)) return;
+    const std::string remedy =
+        undoes_change() ? "go further back" : "to have it back, first run undo with its name alone";
+    plan().leave_out({Hazard::kTerminating, key, "it was being deleted then; " + remedy});
   }
 
   // Unlike the moment before a deletion, a chosen one may be long before the object ended.
   std::optional<Finding> check_second_run(const std::string& key, const Entry& past) const {
-    const bool was_unfinished = past.object != nullptr && past.object->is_unfinished &&
-                                derivation(states_.past, key) == Derivation::kNone;
-    if (request_.mistake != Mistake::kChange || !was_unfinished) return std::nullopt;
+    if (!undoes_change()) return std::nullopt;
+    if (!known_of(past).is_unfinished || is_derived(key)) return std::nullopt;
     return Finding{Hazard::kHasRun, key, "it may have finished since, and would run again"};
+  }
+
+  // The moment before a container's deletion is found by its deletionTimestamp.
+  std::optional<Finding> check_hidden_deletion(const std::string& key, const Entry& past) const {
+    if (undoes_change()) return std::nullopt;
+    if (!past.is_opaque() || !states().parse(key)->is_container()) return std::nullopt;
+    return Finding{Hazard::kTerminating, key,
+                   "kube-apiserver has encrypted it, which hides when its deletion began; pass its "
+                   "--encryption-provider-config, or --to-time"};
   }
 
   void consider_missing(const std::string& key, const Entry& past) {
     if (refuses(check_second_run(key, past))) return;
-    const bool may_be_terminating = request_.mistake == Mistake::kDeletion && past.is_opaque() &&
-                                    states_.parse(key)->is_container();
-    if (may_be_terminating) {
-      return plan_.leave_out({Hazard::kTerminating, key,
-                              "kube-apiserver has encrypted it, which hides when its deletion "
-                              "began; pass its --encryption-provider-config, or --to-time"});
-    }
+    if (refuses(check_hidden_deletion(key, past))) return;
     // Its disk went with it. The claim's check reports that.
-    const bool was_erased = past.object != nullptr && past.object->binding &&
-                            past.object->binding->erased_when_released;
-    if (!was_erased || is_named(key)) candidates_.push_back({key, Action::kCreate});
+    if (is_erased_when_released(known_of(past)) && !is_named(key)) return;
+    propose(key, Action::kCreate);
   }
 
   void consider_created_again(const std::string& key) {
-    if (derivation(states_.past, key) != Derivation::kNone && !is_named(key)) {
-      ++plan_.left_to_controllers;
-    } else if (states_.parse(key)->is_container()) {
+    if (is_left_to_controllers(key)) {
+      ++plan().left_to_controllers;
+    } else if (states().parse(key)->is_container()) {
       // Naming it asks for its objects. Its old UID would gain nothing.
-      plan_.warn(Finding{Hazard::kAnotherObject, key, "it was created again, and stays as it is"});
+      plan().warn(Finding{Hazard::kAnotherObject, key, "it was created again, and stays as it is"});
     } else if (!refuses(check_new_object(key))) {
-      candidates_.push_back({key, Action::kReplace});
+      propose(key, Action::kReplace);
     }
   }
 
   std::optional<Finding> check_new_object(const std::string& key) const {
-    const auto was_brought_back = [&](std::string_view owner) {
-      return is_live_with_its_uid(owner) &&
-             find_entry(states_.live, owner)->create != find_entry(states_.past, owner)->create;
-    };
-    std::optional<Finding> finding = checks_.check_replacement(key);
-    if (finding && finding->hazard == Hazard::kAnotherObject &&
-        std::ranges::any_of(checks_.past_ownership().owners_of(key), was_brought_back)) {
+    std::optional<Finding> finding = checks().check_replacement(key);
+    if (!finding || finding->hazard != Hazard::kAnotherObject) return finding;
+    const auto came_back = [this](std::string_view owner) { return was_brought_back(owner); };
+    if (std::ranges::any_of(checks().past_ownership().owners_of(key), came_back)) {
       finding->hazard = Hazard::kMadeAnew;
       finding->reason += "; its owner came back before it";
     }
@@ -169,141 +175,141 @@ class UndoPlanner {
 
   void consider_terminating(const std::string& key, const kubernetes::Object& live) {
     if (!live.node.empty()) {
-      return plan_.leave_out(
+      return plan().leave_out(
           {Hazard::kTerminating, key, "its kubelet is stopping it; repeat once it is gone"});
     }
-    const bool is_being_erased =
-        live.binding && live.binding->released && live.binding->erased_when_released;
-    if (!is_being_erased && !refuses(checks_.check_replacement(key)))
-      candidates_.push_back({key, Action::kRevive});
+    if (is_being_erased(live)) return;
+    if (!refuses(checks().check_replacement(key))) propose(key, Action::kRevive);
+  }
+
+  bool is_set_back(const std::string& key) const {
+    const bool returns_to_its_owner = is_named(key) && checks().changes_owners(key);
+    if (returns_to_its_owner) return true;
+    return undoes_change() && is_named_or_inside(request_, *states().parse(key));
+  }
+
+  std::optional<Finding> check_setting_back(const std::string& key, const Entry& live) const {
+    if (std::optional<Finding> finding = checks().check_replacement(key)) return finding;
+    if (is_named(key)) return std::nullopt;
+    // Its controller manages something outside the cluster, and knows nothing of going back.
+    const std::vector<std::string>& finalizers = known_of(live).finalizers;
+    if (finalizers.empty()) return std::nullopt;
+    return Finding{Hazard::kFinalizer, key, "it has the finalizer " + finalizers.front()};
   }
 
   void consider_changed(const std::string& key, const Entry& live) {
-    const bool is_set_back =
-        request_.mistake == Mistake::kChange && is_named_or_inside(request_, *states_.parse(key));
-    const bool returns_to_its_owner = is_named(key) && checks_.changes_owners(key);
-    if (!is_set_back && !returns_to_its_owner) return;
-    const bool is_derived =
-        derivation(states_.past, key) != Derivation::kNone && !live.has_settings();
-    if (is_derived && !is_named(key)) {
-      ++plan_.left_to_controllers;
-      return;
+    if (!is_set_back(key)) return;
+    if (is_left_to_controllers(key) && !live.has_settings()) {
+      ++plan().left_to_controllers;
+    } else if (!refuses(check_setting_back(key, live))) {
+      propose(key, Action::kReplace);
     }
-    std::optional<Finding> finding = checks_.check_replacement(key);
-    // Its controller manages something outside the cluster, and knows nothing of going back.
-    const bool has_finalizer = live.object != nullptr && !live.object->finalizers.empty();
-    if (!finding && has_finalizer && !is_named(key))
-      finding = {Hazard::kFinalizer, key, "it has the finalizer " + live.object->finalizers[0]};
-    if (!refuses(std::move(finding))) candidates_.push_back({key, Action::kReplace});
   }
 
-  bool namespace_is_the_same(const ObjectKey& object) const {
-    const std::string key = object.namespace_key();
-    return states_.past.contains(key) && is_live_with_its_uid(key);
+  bool is_made_by_controller(const std::string& key, const Entry& live) const {
+    if (known_of(live).controller() != nullptr) return true;
+    return derivation_of(states().live, states().root, key) != Derivation::kNone;
   }
 
-  void consider_removal(const std::string& key) {
-    const ObjectKey object = *states_.parse(key);
-    const Entry& live = states_.live.at(key);
-    if (!is_named_or_inside(request_, object) || live.is_terminating()) return;
+  void consider_removal(const std::string& key, const Entry& live) {
+    const ObjectKey object = *states().parse(key);
+    if (!is_named_or_inside(request_, object)) return;
+    if (live.is_terminating()) return;
     if (object.is_container()) {
-      return plan_.leave_out({Hazard::kContainerIsNew, key,
-                              "it did not exist then. Only `kubectl delete` removes it properly"});
+      return plan().leave_out({Hazard::kContainerIsNew, key,
+                               "it did not exist then. Only `kubectl delete` removes it properly"});
     }
     if (!is_named(key)) {
-      if (!namespace_is_the_same(object)) return;
-      const bool has_controller = live.object != nullptr && live.object->controller() != nullptr;
-      if (has_controller || derivation(states_.live, key) != Derivation::kNone) {
-        ++plan_.left_to_controllers;
+      if (!is_live_with_its_uid(object.namespace_key())) return;
+      if (is_made_by_controller(key, live)) {
+        ++plan().left_to_controllers;
         return;
       }
     }
-    if (refuses(checks_.check_removal(key)) || refuses(check_confirmed({key, Action::kRemove})))
-      return;
-    checks_.will_remove(key);
-    candidates_.push_back({key, Action::kRemove});
+    if (refuses(checks().check_removal(key))) return;
+    if (!refuses(check_confirmed(key))) propose(key, Action::kRemove);
   }
 
   // For an object that is missing or differs, given the writes so far.
   bool is_replaced_by_controller(const std::string& key) const {
-    switch (derivation(states_.past, key)) {
+    if (is_named(key)) return false;
+    switch (derivation(key)) {
       case Derivation::kNone:
         return false;
       case Derivation::kWithController:
-        return std::ranges::none_of(checks_.past_ownership().owners_of(key), [&](auto owner) {
-          return checks_.is_written(owner) && !states_.live.contains(owner);
+        return std::ranges::none_of(checks().past_ownership().owners_of(key), [&](auto owner) {
+          return checks().is_written(owner) && !states().live.contains(owner);
         });
       case Derivation::kFixedName:
       case Derivation::kMadeAnew:
         break;
     }
-    return checks_.check_owners(key).has_value();
+    return checks().check_owners(key).has_value();
   }
 
-  bool fits_surroundings(const std::string& key) {
-    if (!is_named(key) && is_replaced_by_controller(key)) {
-      ++plan_.left_to_controllers;
+  bool fits_surroundings(const Step& write) override {
+    const std::string& key = write.key;
+    if (is_replaced_by_controller(key)) {
+      ++plan().left_to_controllers;
       return false;
     }
-    if (refuses(checks_.check_containers(key)) || refuses(checks_.check_harm(key))) return false;
-    std::optional<Finding> orphan = checks_.check_owners(key);
-    const bool store_had_an_owner = !checks_.past_ownership().owners_of(key).empty();
-    if (store_had_an_owner) return !refuses(std::move(orphan));
-    // An aggregated API server may have its owner.
-    plan_.warn(std::move(orphan));
-    return true;
+    if (refuses(checks().check_containers(key))) return false;
+    if (refuses(checks().check_harm(key))) return false;
+    const bool store_had_an_owner = !checks().past_ownership().owners_of(key).empty();
+    if (!store_had_an_owner) {
+      plan().warn(checks().check_owners(key));  // an aggregated API server may have it
+    } else if (refuses(checks().check_owners(key))) {
+      return false;
+    }
+    return write.action != Action::kReplace || !refuses(check_confirmed(key));
   }
 
-  void add_warnings(const std::set<std::string_view>& scope) {
-    for (const Step& step : plan_.steps) {
-      if (!step.writes_value()) continue;
-      plan_.warn(checks_.check_claim(step.key));
-      if (step.action == Action::kCreate &&
-          states_.parse(step.key)->directory == kubernetes::kVolumes)
-        plan_.warn(Finding{Hazard::kVolumeGone, step.key,
-                           "it was deleted; check that its disk still exists"});
-      const bool is_custom = !states_.parse(step.key)->definition_key().empty();
-      const auto is_written = [&](std::string_view key) { return checks_.is_written(key); };
-      if (is_custom &&
-          std::ranges::any_of(checks_.past_ownership().dependents_of(step.key), is_written)) {
-        plan_.warn(
-            Finding{Hazard::kOperatorRuns, step.key,
-                    "its operator is not paused, and may make its dependents anew; stop it first"});
-      }
-    }
+  void warn_about(const Step& write) override {
+    const std::string& key = write.key;
+    if (write.action == Action::kCreate && states().is_in(key, kubernetes::kVolumes))
+      plan().warn(
+          Finding{Hazard::kVolumeGone, key, "it was deleted; check that its disk still exists"});
+    const bool is_custom = !states().parse(key)->definition_key().empty();
+    if (!is_custom) return;
+    const auto is_written = [&](std::string_view each) { return checks().is_written(each); };
+    if (std::ranges::none_of(checks().past_ownership().dependents_of(key), is_written)) return;
+    plan().warn(
+        Finding{Hazard::kOperatorRuns, key,
+                "its operator is not paused, and may make its dependents anew; stop it first"});
+  }
+
+  void warn_about_others() override {
+    if (plan().steps.empty()) return;
     const auto is_namespace = [&](const std::string& key) {
-      return states_.parse(key)->directory == kubernetes::kNamespaces;
+      return states().is_in(key, kubernetes::kNamespaces);
     };
-    if (plan_.steps.empty() || std::ranges::all_of(request_.named, is_namespace)) return;
-    for (const auto& [key, entry] : states_.past) {
-      if (!entry.is_opaque() || scope.contains(key) || states_.live.contains(key)) continue;
-      plan_.leave_out({Hazard::kUnreadable, key,
-                       "it is gone too, and may be a dependent, but kube-apiserver has encrypted "
-                       "it; pass its --encryption-provider-config"});
+    if (std::ranges::all_of(request_.named, is_namespace)) return;
+    for (const auto& [key, entry] : states().past) {
+      const bool is_accounted_for = scope_.contains(key) || states().live.contains(key);
+      if (is_accounted_for) continue;
+      if (!entry.is_opaque()) continue;
+      plan().leave_out({Hazard::kUnreadable, key,
+                        "it is gone too, and may be a dependent, but kube-apiserver has encrypted "
+                        "it; pass its --encryption-provider-config"});
     }
   }
 
-  const States& states_;
   const UndoRequest& request_;
-  Checks& checks_;
-  std::vector<Step> candidates_;  // before the checks that depend on their order
-  Plan plan_;
+  std::set<std::string_view> scope_;  // the past keys that the request concerns
 };
 
 }  // namespace
 
 Plan plan_undo(const States& states, const UndoRequest& request) {
-  for (Checks checks(states, request.named);;) {
-    Plan plan = UndoPlanner(states, request, checks).plan();
-    if (!checks.protect_unwritten_dependents(plan)) return plan;
-  }
+  return UndoRules(states, request).make_plan();
 }
 
 bool defeats_request(const Finding& finding, const UndoRequest& request) {
-  const bool leaves_job_unfinished =
-      finding.hazard == Hazard::kOtherCluster || finding.hazard == Hazard::kNotConfirmed ||
-      finding.hazard == Hazard::kUncheckedKey || finding.hazard == Hazard::kMadeAnew;
-  return finding.left_out && (leaves_job_unfinished || request.named.contains(finding.key));
+  constexpr Hazard kLeaveJobUnfinished[] = {Hazard::kOtherCluster, Hazard::kNotConfirmed,
+                                            Hazard::kUncheckedKey, Hazard::kMadeAnew};
+  if (!finding.left_out) return false;
+  if (request.named.contains(finding.key)) return true;
+  return std::ranges::count(kLeaveJobUnfinished, finding.hazard) > 0;
 }
 
 std::map<std::string, Revision> overwritten_by(const Plan& plan, const Entries& live) {
@@ -319,11 +325,9 @@ std::vector<std::string> find_losses(const States& states, const Plan& plan) {
   for (const Step& step : plan.steps) {
     if (!step.writes_value()) continue;
     if (derivation_of(states.past, states.root, step.key) != Derivation::kNone) continue;
-    const Entry &past = states.past.at(step.key), *live = find_entry(states.live, step.key);
-    if (past.object != nullptr && past.object->expires) continue;
-    const bool survived = live != nullptr && !live->is_terminating() &&
-                          compare_identity(past, *live) != Identity::kOther;
-    if (!survived) out.push_back(step.key);
+    const Entry& past = states.past.at(step.key);
+    if (known_of(past).expires) continue;
+    if (!has_survived(past, find_entry(states.live, step.key))) out.push_back(step.key);
   }
   return out;
 }
@@ -335,10 +339,7 @@ std::vector<std::string> find_relapses(const States& states, const Plan& plan,
     const Entry *bad = find_entry(before, step.key), *live = find_entry(states.live, step.key);
     if (bad == nullptr || live == nullptr) continue;
     if (derivation_of(states.live, states.root, step.key) != Derivation::kNone) continue;
-    const bool has_relapsed =
-        step.action == Action::kRemove ||
-        (have_same_body(*live, *bad) && !have_same_body(*live, states.past.at(step.key)));
-    if (has_relapsed) out.push_back(step.key);
+    if (has_relapsed(states, step, *live, *bad)) out.push_back(step.key);
   }
   return out;
 }
