@@ -5,6 +5,7 @@ file(GLOB keelson_pages "${keelson_source}/docs/operating/*.md" "${keelson_sourc
 foreach(page IN LISTS keelson_pages)
   file(READ "${page}" text)
   string(REPLACE "](docs/operating/" "](" text "${text}")
+  string(REGEX REPLACE "\\]\\((docs/|CHANGELOG)" "](../../\\1" text "${text}")
   string(REPLACE "](../../SECURITY.md" "](SECURITY.md" text "${text}")
   string(REGEX REPLACE "\\]\\(\\.\\./([^.])" "](../../docs/\\1" text "${text}")
   string(REGEX REPLACE "\\[([^][]*)\\]\\(\\.\\./\\.\\./([^)#]*)[^)]*\\)" "\\1 (`\\2` in the source tree)" text "${text}")
