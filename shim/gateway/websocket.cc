@@ -10,9 +10,9 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "api/base/check.h"
+#include "api/base/text.h"
 #include "shim/gateway/http_mapping.h"
 #include "shim/transport/http/http_exchange.h"
-#include "shim/transport/http1/http1_syntax.h"
 
 namespace keelson::gateway {
 namespace {
@@ -120,7 +120,10 @@ class WebSocketFraming final : public Framing {
 
 bool header_lists(const base::HttpRequest& request, std::string_view name, std::string_view token) {
   for (const auto& [key, value] : request.headers) {
-    if (key == name && transport::http1::lists(value, token)) return true;
+    if (key != name) continue;
+    for (const std::string_view listed : base::split(value, ',')) {
+      if (base::equal_ignoring_case(base::trim(listed), token)) return true;
+    }
   }
   return false;
 }
@@ -174,7 +177,7 @@ std::string websocket_token(const base::HttpRequest& request) {
   const std::string_view protocols = find_header(request.headers, "sec-websocket-protocol");
   const size_t at = protocols.find(kBearer);
   if (at == std::string_view::npos) return "";
-  return std::string(transport::http1::trim(protocols.substr(at + kBearer.size())));
+  return std::string(base::trim(protocols.substr(at + kBearer.size())));
 }
 
 std::unique_ptr<Framing> make_websocket_framing(base::HttpAnswer& http) {

@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <string>
 
-#include "shim/transport/client/http1_answer.h"
+#include "shim/transport/http1/http1_parser.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using keelson::transport::Http1Answer;
-  using Step = Http1Answer::Step;
+  using Step = keelson::transport::Http1Step;
   if (size == 0) return 0;
   std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   const size_t at_a_time = 1 + (data[0] & 0x7f);

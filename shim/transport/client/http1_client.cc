@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "shim/transport/client/dial.h"
-#include "shim/transport/http1/http1_syntax.h"
+#include "shim/transport/http1/http1_writer.h"
 
 namespace keelson::transport {
 namespace {
@@ -61,7 +61,7 @@ bool Http1Client::produce(Gather& out) {
   if (stream_ == nullptr || request_out_) return true;
   out.append(head_.data(), head_.size());
   head_.clear();
-  request_out_ = write_http1_body(*stream_, chunked_, out);
+  request_out_ = http1::write_body(*stream_, chunked_, out);
   if (request_out_) stream_->await();
   return true;
 }
@@ -78,18 +78,18 @@ bool Http1Client::on_bytes(std::string_view bytes) {
 
 // Raft's entries pass through here, so only what cannot be parsed yet is copied.
 void Http1Client::advance(std::string_view bytes) {
-  using Step = Http1Answer::Step;
   if (!in_.empty()) bytes = in_.append(bytes);
-  Step step = Step::kData;
-  while ((step == Step::kHead || step == Step::kData) && stream_ != nullptr && !stream_->paused()) {
+  Http1Step step = Http1Step::kData;
+  while ((step == Http1Step::kHead || step == Http1Step::kData) && stream_ != nullptr &&
+         !stream_->paused()) {
     step = answer_.next(bytes);
-    if (step == Step::kHead) stream_->on_head(std::exchange(answer_.response, {}));
+    if (step == Http1Step::kHead) stream_->on_head(std::exchange(answer_.response, {}));
     if (!answer_.data.empty()) stream_->on_data(answer_.data);
   }
   in_.assign(bytes);
-  if (step == Step::kError) return fail(answer_.error());
-  if (step == Step::kWhole) return on_body_end();
-  if (step != Step::kNeedMore || !ended_) return;
+  if (step == Http1Step::kError) return fail(answer_.error());
+  if (step == Http1Step::kWhole) return on_body_end();
+  if (step != Http1Step::kNeedMore || !ended_) return;
   answer_.ends_with_connection() ? on_body_end() : fail("unexpected EOF");
 }
 

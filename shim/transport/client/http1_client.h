@@ -5,8 +5,8 @@
 #include <string>
 
 #include "api/base/http_client.h"
-#include "shim/transport/client/http1_answer.h"
 #include "shim/transport/http/http_stream.h"
+#include "shim/transport/http1/http1_parser.h"
 #include "shim/transport/io/connection.h"
 
 namespace keelson::transport {

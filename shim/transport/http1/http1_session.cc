@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "shim/transport/http1/http1_syntax.h"
+#include "shim/transport/http1/http1_writer.h"
 #include "shim/transport/http2/h2_limits.h"
 
 namespace keelson::transport {
@@ -74,9 +74,9 @@ void Http1Session::advance() {
   while (!busy_ && !last_ && head_.empty()) {
     const bool fresh = parser_.at_start();
     std::string_view rest = in_;
-    const Http1Parser::Step step = parser_.next(rest);
+    const Http1Step step = parser_.next(rest);
     in_.erase(0, in_.size() - rest.size());
-    if (step == Http1Parser::Step::kError) {
+    if (step == Http1Step::kError) {
       // A front end that tells protocols apart by their first bytes hangs up on noise, as etcd's.
       if (!parser_.not_http()) return refuse(parser_.error_status(), parser_.error_text() + "\n");
       last_ = true;
@@ -84,7 +84,7 @@ void Http1Session::advance() {
       return connection_.mark_dirty();
     }
     if (!hold(parser_.request.body.size())) return refuse(413, "body too large\n");
-    if (step == Http1Parser::Step::kNeedMore) {
+    if (step == Http1Step::kNeedMore) {
       if (ended_) {
         last_ = true;
         return connection_.mark_dirty();
@@ -94,8 +94,8 @@ void Http1Session::advance() {
       return;
     }
     connection_.established();
-    if (fresh && begin_stream(step == Http1Parser::Step::kRequest)) return;
-    if (step == Http1Parser::Step::kRequest) {
+    if (fresh && begin_stream(step == Http1Step::kWhole)) return;
+    if (step == Http1Step::kWhole) {
       on_request();
     } else if (parser_.expects_continue && in_.empty()) {
       continue_due_ = true;

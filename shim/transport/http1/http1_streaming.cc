@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "shim/transport/http1/http1_session.h"
-#include "shim/transport/http1/http1_syntax.h"
+#include "shim/transport/http1/http1_writer.h"
 
 namespace keelson::transport {
 
@@ -33,13 +33,12 @@ void Http1Session::feed_stream() {
   if (upgraded_ && !in_.empty()) stream_->on_data(std::exchange(in_, {}));
   if (request_in_) return;
   std::string_view rest = in_;
-  const Http1Parser::Step step = parser_.next(rest);
+  const Http1Step step = parser_.next(rest);
   in_.erase(0, in_.size() - rest.size());
   const std::string piece = std::exchange(parser_.request.body, {});
   if (!piece.empty()) stream_->on_data(piece);
-  if (step == Http1Parser::Step::kError)
-    return fail_stream(parser_.error_status(), parser_.error_text());
-  request_in_ = step == Http1Parser::Step::kRequest;
+  if (step == Http1Step::kError) return fail_stream(parser_.error_status(), parser_.error_text());
+  request_in_ = step == Http1Step::kWhole;
   if (request_in_) stream_->on_whole();
 }
 
@@ -92,7 +91,7 @@ void Http1Session::write_stream_head(Gather& out) {
 void Http1Session::write_stream(Gather& out) {
   if (!stream_->head()) return;
   if (!std::exchange(head_out_, true)) write_stream_head(out);
-  if (write_http1_body(*stream_, chunked_, out)) end_stream("");
+  if (http1::write_body(*stream_, chunked_, out)) end_stream("");
 }
 
 }  // namespace keelson::transport

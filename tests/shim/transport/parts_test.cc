@@ -9,7 +9,6 @@
 #include "shim/transport/grpc/deframe.h"
 #include "shim/transport/grpc/grpc_wire.h"
 #include "shim/transport/http/http_exchange.h"
-#include "shim/transport/http1/http1_parser.h"
 #include "shim/transport/http2/h2_limits.h"
 #include "shim/transport/http2/request_head.h"
 #include "shim/transport/http2/unread_answers.h"
