@@ -1,7 +1,7 @@
 package sql
 
 import (
-	"os/exec"
+	osexec "os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +17,7 @@ func TestNothingStartsBesideAnOlderInstance(t *testing.T) {
 			t.Parallel()
 			old := harness.Start(t, harness.Options{Kind: kind})
 			bump := func() (string, error) {
-				output, err := exec.Command(old.Binary, "bump-revision", "--backend-url="+old.Database).CombinedOutput()
+				output, err := osexec.Command(old.Binary, "bump-revision", "--backend-url="+old.Database).CombinedOutput()
 				return string(output), err
 			}
 			harness.MustValue(bump())(t)
