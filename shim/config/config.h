@@ -42,6 +42,7 @@ struct LogConfig {
   bool rotate = false;
   uint64_t rotate_max_size_mb = 100, rotate_max_age_days = 0, rotate_max_backups = 0;
   bool rotate_local_time = false;
+  bool rotate_compress = false;
 };
 
 // Of --initial-cluster.

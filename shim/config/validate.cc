@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cctype>
+#include <nlohmann/json.hpp>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "api/base/duration_text.h"
 #include "api/base/utf8.h"
@@ -104,39 +106,46 @@ std::string check_tls(const Values& values) {
   return "";
 }
 
-// The members of a flat JSON object of numbers and booleans, as --log-rotation-config-json is.
-std::string read_rotation(std::string text, LogConfig& log) {
-  std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
-  std::string wrong = "invalid --log-rotation-config-json " + quoted(text) +
-                      "; expected a JSON object with the numbers maxsize (MiB), maxage (days) and "
-                      "maxbackups, and the booleans localtime and compress";
-  if (text.size() < 2 || text.front() != '{' || text.back() != '}') return wrong;
-  std::string_view body = std::string_view(text).substr(1, text.size() - 2);
-  if (body.empty()) return "";
-  for (std::string_view pair : split(body, ',')) {
-    size_t colon = pair.find(':');
-    if (colon == std::string_view::npos) return wrong;
-    std::string_view name = pair.substr(0, colon), value = pair.substr(colon + 1);
-    uint64_t number = 0;
-    bool is_number = parse_unsigned(value, number) == ParseStatus::kOk;
-    bool is_bool = value == "true" || value == "false";
-    if (name == "\"maxsize\"" && is_number) {
-      log.rotate_max_size_mb = number;
-    } else if (name == "\"maxage\"" && is_number) {
-      log.rotate_max_age_days = number;
-    } else if (name == "\"maxbackups\"" && is_number) {
-      log.rotate_max_backups = number;
-    } else if (name == "\"localtime\"" && is_bool) {
-      log.rotate_local_time = value == "true";
-    } else if (name == "\"compress\"" && is_bool) {
-      if (value == "true")
-        return "compression of rotated logs is not supported; set compress to false in "
-               "--log-rotation-config-json";
-    } else {
-      return wrong;
+// False if the setting cannot have this value. `name` is in lower case.
+bool set_rotation(const std::string& name, const nlohmann::json& value, LogConfig& log) {
+  if (value.is_null()) return true;
+  const auto set_flag = [&](bool& flag) {
+    if (value.is_boolean()) flag = value.get<bool>();
+    return value.is_boolean();
+  };
+  const auto set_limit = [&](uint64_t& limit) {
+    limit = value.is_number_unsigned() ? value.get<uint64_t>() : 0;  // below 0 is no limit
+    return value.is_number_integer();
+  };
+  // With a negative size etcd starts, but drops every line.
+  if (name == "maxsize") return value.is_number_unsigned() && set_limit(log.rotate_max_size_mb);
+  if (name == "maxage") return set_limit(log.rotate_max_age_days);
+  if (name == "maxbackups") return set_limit(log.rotate_max_backups);
+  if (name == "localtime") return set_flag(log.rotate_local_time);
+  if (name == "compress") return set_flag(log.rotate_compress);
+  return true;
+}
+
+// Reads as Go's encoding/json does: names match in any case, the last value of a name counts, and
+// unknown names and null are ignored. The parser's callback sees the members in their order.
+std::string read_rotation(const std::string& text, LogConfig& log) {
+  using Json = nlohmann::json;
+  std::string name;
+  bool values_fit = true;
+  const auto on_event = [&](int depth, Json::parse_event_t event, const Json& value) {
+    if (depth != 1) return true;
+    if (event == Json::parse_event_t::key) {
+      name = absl::AsciiStrToLower(value.get<std::string>());
+    } else if (!set_rotation(name, value, log)) {
+      values_fit = false;
     }
-  }
-  return "";
+    return true;
+  };
+  const Json settings = Json::parse(text, on_event, /*allow_exceptions=*/false);
+  if (values_fit && (settings.is_object() || settings.is_null())) return "";
+  return "invalid --log-rotation-config-json " + quoted(text) +
+         "; expected a JSON object with the numbers maxsize (MiB), maxage (days) and maxbackups, "
+         "and the booleans localtime and compress";
 }
 
 std::string read_log(const Values& values, LogConfig& log) {

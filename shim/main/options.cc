@@ -43,6 +43,7 @@ os::LogOptions log_options(const config::LogConfig& config) {
   out.rotation.max_age_days = config.rotate_max_age_days;
   out.rotation.max_backups = config.rotate_max_backups;
   out.rotation.local_time = config.rotate_local_time;
+  out.rotation.compress = config.rotate_compress;
   return out;
 }
 

@@ -6,18 +6,18 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <mutex>
 #include <system_error>
-#include <vector>
 
+#include "api/base/worker.h"
 #include "shim/os/errno_text.h"
+#include "shim/os/log_backups.h"
+#include "shim/os/system.h"
 
 namespace keelson::os {
 
@@ -57,10 +57,13 @@ class StreamSink : public LogSink {
 class FileSink : public LogSink {
  public:
   FileSink(std::string path, RotationOptions rotation, const base::Clock& clock)
-      : path_(std::move(path)), rotation_(rotation), clock_(clock) {
+      : path_(std::move(path)), rotation_(rotation), backups_(path_, rotation, clock) {
     if (rotation_.max_size_mb == 0) rotation_.max_size_mb = 100;
+    rotation_.max_size_mb = std::min(rotation_.max_size_mb, UINT64_MAX >> 20);
   }
   ~FileSink() override {
+    backups_.interrupt();
+    compressor_.stop();
     if (fd_ >= 0) close(fd_);
   }
 
@@ -75,6 +78,8 @@ class FileSink : public LogSink {
     size_ = fstat(fd_, &info) == 0 ? static_cast<uint64_t>(info.st_size) : 0;
     return "";
   }
+
+  void start_compressing() { compressor_.start(); }
 
   void write(base::LogLevel, std::string_view line) override {
     std::lock_guard lock(mutex_);
@@ -92,58 +97,28 @@ class FileSink : public LogSink {
 
  private:
   void rotate() {
-    fs::path path(path_);
-    fs::path backup = path.parent_path() /
-                      (path.stem().string() + "-" + time_in_name() + path.extension().string());
     std::error_code ignored;
-    fs::rename(path, backup, ignored);
+    fs::rename(path_, backups_.next_path(), ignored);
     close(fd_);
     fd_ = -1;
     open();
-    remove_old();
+    if (rotation_.compress) {
+      compressor_.wake();
+    } else {
+      backups_.tidy();
+    }
   }
 
-  // "2006-01-02T15-04-05.000": sorts by time and is a valid name everywhere.
-  std::string time_in_name() const {
-    auto millis = std::chrono::floor<std::chrono::milliseconds>(clock_.wall().since_epoch).count();
-    time_t seconds = static_cast<time_t>(millis / 1000);
-    tm parts{};
-    rotation_.local_time ? localtime_r(&seconds, &parts) : gmtime_r(&seconds, &parts);
-    char buffer[40], out[48];
-    strftime(buffer, sizeof buffer, "%Y-%m-%dT%H-%M-%S", &parts);
-    std::snprintf(out, sizeof out, "%s.%03d", buffer, static_cast<int>(millis % 1000));
-    return out;
-  }
-
-  void remove_old() {
-    fs::path path(path_);
-    std::string prefix = path.stem().string() + "-", suffix = path.extension().string();
-    constexpr size_t kTimeSize = 23;
-    std::vector<fs::path> backups;
-    std::error_code ignored;
-    fs::path folder = path.has_parent_path() ? path.parent_path() : fs::path(".");
-    for (const auto& entry : fs::directory_iterator(folder, ignored)) {
-      std::string name = entry.path().filename().string();
-      if (name.size() == prefix.size() + kTimeSize + suffix.size() && name.starts_with(prefix) &&
-          name.ends_with(suffix)) {
-        backups.push_back(entry.path());
-      }
-    }
-    std::sort(backups.rbegin(), backups.rend());  // newest first
-    auto age_limit = std::chrono::seconds(rotation_.max_age_days * 86400);
-    for (size_t i = 0; i < backups.size(); ++i) {
-      struct stat info {};
-      bool old = rotation_.max_age_days > 0 && stat(backups[i].c_str(), &info) == 0 &&
-                 clock_.wall().since_epoch - std::chrono::seconds(info.st_mtime) > age_limit;
-      if (old || (rotation_.max_backups > 0 && i >= rotation_.max_backups)) {
-        fs::remove(backups[i], ignored);
-      }
-    }
+  base::Duration compress_step() {
+    backups_.tidy();
+    return base::Worker::kWhenWoken;
   }
 
   const std::string path_;
   RotationOptions rotation_;
-  const base::Clock& clock_;
+  LogBackups backups_;
+  SystemThreads threads_;
+  base::Worker compressor_{threads_, "log-compress", [this] { return compress_step(); }};
   std::mutex mutex_;
   int fd_ = -1;
   uint64_t size_ = 0;
@@ -179,8 +154,10 @@ std::string make_file_sink(const std::string& path, const RotationOptions& rotat
                            const base::Clock& clock, std::unique_ptr<LogSink>& out) {
   auto sink = std::make_unique<FileSink>(path, rotation, clock);
   std::string error = sink->open();
-  if (error.empty()) out = std::move(sink);
-  return error;
+  if (!error.empty()) return error;
+  if (rotation.enabled && rotation.compress) sink->start_compressing();
+  out = std::move(sink);
+  return "";
 }
 
 std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<LogSink>& out,

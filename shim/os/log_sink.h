@@ -29,10 +29,12 @@ struct RotationOptions {
   uint64_t max_age_days = 0;   // 0: for ever
   uint64_t max_backups = 0;    // 0: all
   bool local_time = false;     // of the time in a backup's name
+  bool compress = false;       // backups, with gzip
 };
 
 // Appends to `path`, made with permissions 0600 if it is not there. With rotation, a file that
 // would grow past the size is renamed to <stem>-<time><extension>, and old ones are removed.
+// Compression runs on a thread of the sink, and also takes the backups that earlier runs have left.
 // Returns "" or an error; then `out` is untouched.
 std::string make_file_sink(const std::string& path, const RotationOptions& rotation,
                            const base::Clock& clock, std::unique_ptr<LogSink>& out);

@@ -311,9 +311,26 @@ TEST(Load, LogRotation) {
   EXPECT_EQ(outcome.config.log.rotate_max_age_days, 6u);
   EXPECT_EQ(outcome.config.log.rotate_max_backups, 7u);
   EXPECT_TRUE(outcome.config.log.rotate_local_time);
-  for (const char* bad : {"x", "{", R"({"maxsize":-1})", R"({"what":1})", R"({"maxsize"})",
-                          R"({"maxsize":"1"})", R"({"compress":true})"}) {
+  EXPECT_FALSE(outcome.config.log.rotate_compress);
+  for (const char* bad :
+       {"", "x", "{", "[]", "1", "{} {}", R"({"maxsize":-1})", R"({"maxsize"})",
+        R"({"maxsize":"1"})", R"({"maxsize":1.0})", R"({"maxage":{}})", R"({"maxage":[1]})",
+        R"({"compress":1})", R"({"maxsize":"1","maxsize":1})"}) {
     EXPECT_NE(error_of(rotation(bad)), "") << bad;
+  }
+
+  // As Go's encoding/json reads them.
+  outcome = rotation(R"({"maxsize":1, "MaxSize":2, "MAXSIZE":null, "Compress":true, "maxage":-1,
+                         "filename":"b.log", "other":{"maxbackups":3}, "list":[{"maxsize":4}]})");
+  ASSERT_EQ(outcome.exit_code, -1);
+  EXPECT_EQ(outcome.config.log.rotate_max_size_mb, 2u);
+  EXPECT_EQ(outcome.config.log.rotate_max_age_days, 0u);
+  EXPECT_EQ(outcome.config.log.rotate_max_backups, 0u);
+  EXPECT_TRUE(outcome.config.log.rotate_compress);
+  for (const char* nothing : {"{}", " null ", R"({"what":1})"}) {
+    outcome = rotation(nothing);
+    EXPECT_EQ(outcome.exit_code, -1) << nothing;
+    EXPECT_EQ(outcome.config.log.rotate_max_size_mb, 100u) << nothing;
   }
 }
 
