@@ -133,7 +133,8 @@ func TestStringsKeepTheirValue(t *testing.T) {
 	server, v := start(t, harness.Options{Kind: harness.Memory})
 	random := rand.New(rand.NewPCG(harness.Seed(t), 0))
 	parts := append(strings.Split("\n\n\n  \t\x01:#-?'\"\\|>[{,&!%.+_~=<0178aenxobé", ""), "true", "No", "null", "inf", `\x0a`,
-		"\r", "\u0085", "\u2028", "2024-01-01T00:00:00Z", "12:30:45.5")
+		"\r", "\x7f", "\u0085", "\u00a0", "\u2028", "\ufeff", "\uffff", "\U0001f600", strings.Repeat("\x02", 260), "---", "...",
+		"2024-01-01T00:00:00Z", "12:30:45.5")
 	text := func() (text string) {
 		for range random.IntN(6) {
 			text += parts[random.IntN(len(parts))]

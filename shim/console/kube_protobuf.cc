@@ -12,9 +12,8 @@
 #include "api/base/utf8.h"
 #include "api/base/wire.h"
 #include "api/kubernetes/envelope.h"
-#include "api/kubernetes/objects/kube_schema.h"
+#include "api/kubernetes/objects/protobuf_walk.h"
 #include "shim/console/yaml_writer.h"
-#include "shim/diagnostics/text.h"
 
 namespace keelson::console {
 namespace {
@@ -22,68 +21,32 @@ namespace {
 namespace wire = base::wire;
 using kubernetes::KubeField;
 using kubernetes::KubeMessage;
+using kubernetes::last_field;
+using kubernetes::WireField;
 
 // The limit of Protobuf's own parsers. Only the schema of a CustomResourceDefinition goes deep.
 constexpr size_t kMaxMessageDepth = 100;
 constexpr int64_t kFirstSecond = -62135596800, kLastSecond = 253402300799;  // years 1 to 9999
 
-struct WireField {
-  uint32_t number = 0;  // 0: absent
-  wire::Type type = wire::kBytes;
-  uint64_t bits = 0;       // unless the type is kBytes
-  std::string_view bytes;  // if it is
-
-  bool is_zero() const { return bits == 0 && bytes.empty(); }
-  int64_t integer() const { return static_cast<int64_t>(bits); }
-};
-
-WireField current_field(wire::Reader& reader) {
-  WireField field{reader.field(), reader.type(), 0, {}};
-  if (field.type == wire::kBytes) field.bytes = reader.bytes();
-  if (field.type == wire::kVarint) field.bits = reader.uint();
-  if (field.type == wire::kFixed64) field.bits = reader.fixed64();
-  if (field.type == wire::kFixed32) field.bits = base::load_le32(reader.end_of_field() - 4);
-  return field;
-}
-
-bool is_message(std::string_view bytes) {
-  wire::Reader reader(bytes);
-  while (reader.next()) {
-  }
-  return reader.ok();
-}
-
-// The last field of this number; with 0, the last of all.
-WireField last_field(std::string_view message, uint32_t number) {
-  WireField found;
-  for (wire::Reader reader(message); reader.next();) {
-    if (number == 0 || reader.field() == number) found = current_field(reader);
-  }
-  return found;
-}
-
 // The wire format does not tell strings from messages. Most messages begin with field 1, whose tag
 // is a newline.
-bool is_string(std::string_view bytes) {
+bool is_string(const WireField& stored) {
   const auto control = [](unsigned char c) {
     return c < ' ' && c != '\n' && c != '\t' && c != '\r';
   };
-  return base::is_utf8(bytes) && std::ranges::none_of(bytes, control) &&
-         !(bytes.starts_with('\n') && is_message(bytes));
+  return base::is_utf8(stored.bytes) && std::ranges::none_of(stored.bytes, control) &&
+         !(stored.bytes.starts_with('\n') && stored.holds_message());
 }
 
-// Of a metav1.Time or MicroTime.
 std::optional<std::string> time_text(std::string_view message, bool always_micros) {
   if (message.empty()) return "null";
-  const WireField first = last_field(message, 1);
-  const int64_t seconds = first.integer(), micros = last_field(message, 2).integer() / 1000;
-  if (first.type != wire::kVarint || seconds < kFirstSecond || seconds > kLastSecond ||
-      micros < 0 || micros >= 1'000'000)
-    return std::nullopt;
-  std::string text = diagnostics::format_time(seconds);
-  if (always_micros || micros > 0)
-    text.insert(text.size() - 1, "." + std::to_string(1'000'000 + micros).substr(1));
-  return text;
+  const std::optional<absl::Time> time = kubernetes::read_protobuf_time(message);
+  if (!time) return std::nullopt;
+  const int64_t seconds = absl::ToUnixSeconds(*time);
+  if (seconds < kFirstSecond || seconds > kLastSecond) return std::nullopt;
+  const bool with_micros = always_micros || absl::ToUnixMicros(*time) != seconds * 1'000'000;
+  return absl::FormatTime(with_micros ? "%E4Y-%m-%dT%H:%M:%E6SZ" : "%E4Y-%m-%dT%H:%M:%SZ", *time,
+                          absl::UTCTimeZone());
 }
 
 // The shortest text that gives the same number, with an exponent where Go's JSON has one.
@@ -98,24 +61,19 @@ class ObjectPrinter {
  public:
   explicit ObjectPrinter(YamlWriter& yaml) : yaml_(yaml) {}
 
-  // Adds the fields to the map that is open. REQUIRES: is_message(bytes).
+  // Adds the fields to the map that is open.
   void fields(const KubeMessage& message, std::string_view bytes) {
     ++depth_;
-    for (wire::Reader reader(bytes); !yaml_.full() && reader.next();) {
-      const WireField stored = current_field(reader);
-      const KubeField* field = message.find(stored.number);
-      if (field == nullptr || (field->inlined() && !can_enter(stored))) {
+    kubernetes::for_each_member(message, bytes, [this](const kubernetes::ObjectMember& member) {
+      if (member.field == nullptr) {
         // Kubernetes also encodes the strings that are unset.
-        if (stored.type == wire::kBytes && stored.is_zero()) continue;
-        yaml_.key(stored.number);
-        untyped(stored);
-      } else if (field->inlined()) {
-        fields(*field->message, stored.bytes);
-      } else if (!field->omit_zero || !stored.is_zero()) {
-        yaml_.key(field->name);
-        values(*field, reader);
+        const bool is_unset = member.first.type == wire::kBytes && member.first.is_zero();
+        if (!is_unset) numbered(member.first);
+      } else if (!member.field->omit_zero || !member.first.is_zero()) {
+        yaml_.key(member.field->name);
+        values(*member.field, member.elements);
       }
-    }
+    });
     --depth_;
   }
 
@@ -124,31 +82,31 @@ class ObjectPrinter {
   using Type = KubeField::Type;
 
   bool can_enter(const WireField& stored) const {
-    return stored.type == wire::kBytes && depth_ < kMaxMessageDepth && is_message(stored.bytes);
+    return depth_ < kMaxMessageDepth && stored.holds_message();
   }
 
-  // Leaves `reader` at the last element of a list or map.
-  void values(const KubeField& field, wire::Reader& reader) {
-    if (field.shape == Shape::kSingle) return value(field, current_field(reader));
+  // Those of `field` in this message.
+  void values(const KubeField& field, std::string_view message) {
+    if (field.shape == Shape::kSingle) return value(field, last_field(message, field.number));
     field.shape == Shape::kList ? yaml_.open_list() : yaml_.open_map();
-    wire::Reader ahead = reader;
-    do {
-      reader = ahead;
-      const WireField element = current_field(reader);
-      if (field.shape == Shape::kList) {
-        value(field, element);
-      } else if (can_enter(element)) {
-        yaml_.key(last_field(element.bytes, 1).bytes);
-        value(field, last_field(element.bytes, 2));
-      } else {
-        yaml_.key(element.number);
-        untyped(element);
-      }
-    } while (!yaml_.full() && ahead.next() && ahead.field() == field.number);
+    kubernetes::for_each_field(message, field.number, [&](const WireField& element) {
+      if (field.shape == Shape::kList) return value(field, element);
+      if (!can_enter(element)) return numbered(element);
+      const kubernetes::MapEntry entry = kubernetes::read_map_entry(element.bytes);
+      yaml_.key(entry.key);
+      value(field, entry.value);
+    });
     yaml_.close();
   }
 
+  void numbered(const WireField& stored) {
+    if (yaml_.full()) return;
+    yaml_.key(stored.number);
+    untyped(stored);
+  }
+
   void value(const KubeField& field, const WireField& stored) {
+    if (yaml_.full()) return;
     if (stored.type == wire::kVarint && field.type == Type::kBool)
       return yaml_.literal(stored.is_zero() ? "false" : "true");
     if (stored.type == wire::kFixed64 && field.type == Type::kDouble)
@@ -177,12 +135,8 @@ class ObjectPrinter {
     if (!message.fields.empty() && message.fields[0].replaces_message()) {
       if (bytes.empty()) return yaml_.literal("null");
       // Of the alternatives in a JSON schema, the last that is encoded counts.
-      if (const KubeField* field = message.find(last_field(bytes, 0).number)) {
-        wire::Reader reader(bytes);
-        while (reader.next() && reader.field() != field->number) {
-        }
-        return values(*field, reader);
-      }
+      const KubeField* field = message.find(last_field(bytes, kubernetes::kAnyField).number);
+      if (field != nullptr) return values(*field, bytes);
     }
     yaml_.open_map();
     fields(message, bytes);
@@ -193,7 +147,7 @@ class ObjectPrinter {
   void untyped(const WireField& stored) {
     if (stored.type == wire::kVarint) return yaml_.literal(std::to_string(stored.integer()));
     if (stored.type != wire::kBytes) return yaml_.literal("0x" + base::hex_id(stored.bits));
-    if (is_string(stored.bytes)) return yaml_.string(stored.bytes);
+    if (is_string(stored)) return yaml_.string(stored.bytes);
     if (can_enter(stored)) return message_value({}, stored.bytes);
     yaml_.literal("0x" + base::hex_bytes(stored.bytes));
   }
@@ -206,7 +160,8 @@ class ObjectPrinter {
 
 std::optional<std::string> format_kube_object(const kubernetes::Envelope& envelope,
                                               size_t max_bytes) {
-  if (envelope.object.empty() || !is_message(envelope.object)) return std::nullopt;
+  const WireField object{.bytes = envelope.object};
+  if (object.is_zero() || !object.holds_message()) return std::nullopt;
   YamlWriter yaml(max_bytes);
   yaml.key("apiVersion");
   yaml.string(envelope.api_version);

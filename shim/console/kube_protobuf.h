@@ -11,7 +11,8 @@
 namespace keelson::console {
 
 // The object as YAML, with the names and values of its JSON form. Fields that kube_schema.h does
-// not know have their number as the name. Stops soon after `max_bytes`. Empty if it is malformed.
+// not know have their number as the name. Is cut one byte after `max_bytes`. Empty if it is
+// malformed.
 std::optional<std::string> format_kube_object(const kubernetes::Envelope& envelope,
                                               size_t max_bytes);
 

@@ -2,23 +2,35 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_format.h"
+#include "api/base/check.h"
 #include "api/base/utf8.h"
 
 namespace keelson::console {
 namespace {
 
-// Whether diagnostics::printable() would escape no byte but those in `except`.
-bool is_printable(std::string_view text, std::string_view except) {
-  std::string rest(text);
-  std::ranges::replace_if(
-      rest, [&](char c) { return except.find(c) != except.npos; }, ' ');
-  return base::printable(rest).size() == rest.size();
+constexpr size_t kYamlIndent = 2;  // the emitter's
+// Without "? " before it, a key has at most 1,024 characters, and an escape makes four of one.
+constexpr size_t kMaxSimpleKeyBytes = 250;
+
+// The emitter would leave DEL and the direction marks as they are, and write U+FFFD for invalid
+// bytes and noncharacters. In YAML, \xNN is a code point, but an invalid byte has no other form.
+std::string yaml_escape(const base::Character& character) {
+  const uint32_t code = character.code;
+  if (code == '\n' || code == '\t') return "";
+  const bool is_noncharacter = (code & 0xfffe) == 0xfffe || (code >= 0xfdd0 && code <= 0xfdef);
+  const bool is_byte_order_mark = code == 0xfeff;
+  const bool is_special = character.is_control() || is_noncharacter || is_byte_order_mark;
+  if (character.valid && !is_special) return "";
+  if (character.bytes.size() == 1) return absl::StrFormat("\\x%02x", code);
+  return code <= 0xffff ? absl::StrFormat("\\u%04x", code) : absl::StrFormat("\\U%08x", code);
+}
+
+bool needs_escapes(std::string_view text) {
+  return base::escape(text, yaml_escape) != text;
 }
 
 // A date, a timestamp or a number in base 60, in lower case. An IP address or version has no colon.
@@ -27,7 +39,7 @@ bool resembles_time(std::string_view text) {
   return text.find_first_not_of(has_colon ? "0123456789:-.tz " : "0123456789-") == text.npos;
 }
 
-// YAML 1.1, which Kubernetes reads, has more of these than YAML 1.2.
+// The emitter does not quote these. YAML 1.1, which Kubernetes reads, has more of them than 1.2.
 bool resembles_other_type(std::string_view text) {
   constexpr std::string_view kWords[] = {"true", "false", "yes", "no",   "on",    "off",  "y", "n",
                                          "null", "~",     "<<",  ".inf", "-.inf", ".nan", "="};
@@ -41,36 +53,26 @@ bool resembles_other_type(std::string_view text) {
          resembles_time(lower);
 }
 
-bool needs_quotes(std::string_view text) {
-  constexpr std::string_view kIndicators = " ?:,[]{}#&*!|>'\"%@`";
-  return text.empty() || kIndicators.find(text.front()) != text.npos || text.starts_with("- ") ||
-         text.ends_with(' ') || text.ends_with(':') || text.find(": ") != text.npos ||
-         text.find(" #") != text.npos || !is_printable(text, "\\") || resembles_other_type(text);
+// The emitter begins each block with a bare "|", which means one line break at its end and no space
+// at its start.
+std::string block_indicators(std::string_view text) {
+  std::string indicators;
+  if (absl::ascii_isspace(static_cast<unsigned char>(text[0])))
+    indicators = std::to_string(kYamlIndent);
+  if (!text.ends_with('\n')) indicators += '-';
+  if (text.ends_with("\n\n")) indicators += '+';
+  return indicators;
 }
 
-// In YAML, \xNN is a code point. Invalid UTF-8 has no other form, so it keeps that one.
-std::string double_quoted(std::string_view text) {
-  std::string out = "\"";
-  while (!text.empty()) {
-    const std::string_view character = text.substr(0, std::max<size_t>(base::utf8_length(text), 1));
-    text.remove_prefix(character.size());
-    if (const size_t index = std::string_view("\"\n\r\t").find(character[0]); index != text.npos) {
-      out += {'\\', "\"nrt"[index]};
-    } else if (character.size() == 1 || is_printable(character, "")) {
-      out += base::printable(character);
-    } else {  // all control characters have two or three bytes
-      uint32_t code = character[0] & (character.size() == 2 ? 0x1f : 0x0f);
-      for (const char byte : character.substr(1)) code = code << 6 | (byte & 0x3f);
-      absl::StrAppend(&out, "\\u", absl::Hex(code, absl::kZeroPad4));
-    }
+// The first lines of `text` that take more than `max_bytes` when they are indented, or all.
+std::string_view lines_that_fill(std::string_view text, size_t indent, size_t max_bytes) {
+  size_t end = 0;
+  for (size_t indented = 0; end < text.size() && indented <= max_bytes;) {
+    const size_t length = std::min(text.find('\n', end), text.size()) - end;
+    indented += length == 0 ? 1 : indent + length + 1;
+    end += length + 1;
   }
-  return out + '"';
-}
-
-std::string yaml_scalar(std::string_view text) {
-  if (!needs_quotes(text)) return std::string(text);
-  if (text.find('"') == text.npos || !is_printable(text, "\\")) return double_quoted(text);
-  return "'" + absl::StrReplaceAll(std::string(text), {{"'", "''"}}) + "'";
+  return text.substr(0, end);
 }
 
 // Builds no tree and does not recurse, so the depth of the document does not matter.
@@ -85,8 +87,8 @@ class JsonToYaml final : public nlohmann::json::json_sax_t {
   bool number_float(double, const std::string& text) override { return literal(text); }
   bool string(std::string& text) override { return yaml_.string(text), !yaml_.full(); }
   bool key(std::string& name) override { return yaml_.key(name), true; }
-  bool start_object(size_t) override { return yaml_.open_map(), true; }
-  bool start_array(size_t) override { return yaml_.open_list(), true; }
+  bool start_object(size_t) override { return yaml_.open_map(), !yaml_.full(); }
+  bool start_array(size_t) override { return yaml_.open_list(), !yaml_.full(); }
   bool end_object() override { return yaml_.close(), true; }
   bool end_array() override { return yaml_.close(), true; }
   bool binary(binary_t&) override { return false; }
@@ -103,26 +105,21 @@ class JsonToYaml final : public nlohmann::json::json_sax_t {
 }  // namespace
 
 void YamlWriter::key(std::string_view name) {
-  begin_entry();
-  put(yaml_scalar(name) + ":");
-}
-
-void YamlWriter::key(uint32_t number) {
-  begin_entry();
-  put(std::to_string(number) + ":");
+  if (!begin_entry()) return;
+  if (name.size() > kMaxSimpleKeyBytes) emitter_ << YAML::LongKey;
+  one_line(name);
 }
 
 void YamlWriter::literal(std::string_view text) {
-  begin_value();
-  put(" ");
-  put(text);
-  after_dash_ = false;
+  // This is the emitter's only way to write a scalar unchanged.
+  if (begin_entry()) emitter_.WriteIntegralType(text);
 }
 
 void YamlWriter::string(std::string_view text) {
+  if (!begin_entry()) return;
   const bool has_lines = text.find('\n') != text.npos && text.find_first_not_of('\n') != text.npos;
-  if (has_lines && is_printable(text, "\\\n\t")) return block(text);
-  literal(yaml_scalar(text));
+  if (has_lines && !needs_escapes(text)) return block(text);
+  one_line(text);
 }
 
 void YamlWriter::json(std::string_view document) {
@@ -131,58 +128,56 @@ void YamlWriter::json(std::string_view document) {
 }
 
 void YamlWriter::close() {
-  if (levels_.back().empty) put(levels_.back().list ? " []" : " {}");
-  levels_.pop_back();
-  after_dash_ = false;
+  if (full()) return;
+  const Group group = groups_.back();
+  groups_.pop_back();
+  if (!group.begun) emitter_ << YAML::Flow << group.begin;
+  emitter_ << group.end;
 }
 
 std::string YamlWriter::finish() && {
-  put("\n");
-  return std::move(out_);
-}
-
-void YamlWriter::open(bool list) {
-  begin_value();
-  const Level& parent = levels_.back();
-  levels_.push_back({parent.indent + (list && !parent.list ? 0 : 2), list});
-}
-
-void YamlWriter::begin_entry() {
-  if (std::exchange(after_dash_, false)) {
-    put(" ");
-  } else if (!out_.empty()) {
-    new_line(levels_.back().indent);
+  close();
+  KEELSON_CHECK(emitter_.good(), "the calls form a document");
+  const std::string_view emitted(emitter_.c_str(), emitter_.size());
+  std::string out;
+  size_t copied = 0;
+  for (const auto& [position, text] : block_indicators_) {
+    out.append(emitted, copied, position - copied).append(text);
+    copied = position;
   }
-  levels_.back().empty = false;
+  out.append(emitted, copied).append("\n");
+  if (out.size() > max_bytes_) out.resize(max_bytes_ + 1);
+  return out;
 }
 
-void YamlWriter::begin_value() {
-  if (!levels_.back().list) return;
-  begin_entry();
-  put("-");
-  after_dash_ = true;
+void YamlWriter::open(Group group) {
+  if (groups_.empty() || begin_entry()) groups_.push_back(group);
+}
+
+bool YamlWriter::begin_entry() {
+  if (full()) return false;
+  if (Group& group = groups_.back(); !group.begun) {
+    emitter_ << group.begin;
+    group.begun = true;
+  }
+  return true;
+}
+
+void YamlWriter::one_line(std::string_view text) {
+  if (needs_escapes(text)) return literal(base::double_quote(text, yaml_escape));
+  if (resembles_other_type(text)) emitter_ << YAML::DoubleQuoted;
+  emitter_ << std::string(text);
 }
 
 // A file in a ConfigMap keeps its lines, so that a diff shows the one that changed.
 void YamlWriter::block(std::string_view text) {
-  std::string header = absl::ascii_isspace(static_cast<unsigned char>(text[0])) ? "|2" : "|";
-  if (!text.ends_with('\n')) header += '-';
-  if (text.ends_with("\n\n")) header += '+';
-  literal(header);
-  while (!text.empty() && !full()) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    new_line(levels_.back().indent + 2);
-    put(line);
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-  }
-}
-
-void YamlWriter::new_line(size_t indent) {
-  if (!full()) out_.append("\n").append(indent, ' ');
-}
-
-void YamlWriter::put(std::string_view text) {
-  if (!full()) out_.append(text);
+  std::string_view lines = lines_that_fill(text, kYamlIndent * groups_.size(), max_bytes_);
+  if (lines.ends_with('\n')) lines.remove_suffix(1);  // the next entry begins with a line break
+  const size_t start = emitter_.size();
+  emitter_ << YAML::Literal << std::string(lines);
+  const size_t header = std::string_view(emitter_.c_str(), emitter_.size()).find("|\n", start);
+  KEELSON_CHECK(header != std::string_view::npos, "the emitter adds no indicators itself");
+  block_indicators_.push_back({header + 1, block_indicators(text)});
 }
 
 }  // namespace keelson::console

@@ -11,6 +11,7 @@
 #include "api/kubernetes/envelope.h"
 #include "api/kubernetes/objects/cbor.h"
 #include "api/kubernetes/objects/kube_schema.h"
+#include "api/kubernetes/objects/protobuf_walk.h"
 
 namespace keelson::kubernetes {
 namespace {
@@ -42,63 +43,62 @@ Field Field::of_json(const nlohmann::json& json) {
   return out;
 }
 
-std::vector<Field> Field::protobuf_values(const KubeField& field) const {
-  std::vector<Field> out;
-  for (base::wire::Reader reader(bytes_); reader.next();) {
-    if (reader.field() != field.number) continue;
-    Field& value = out.emplace_back();
-    value.present_ = true;
-    value.message_ = field.message;
-    if (reader.type() == base::wire::kBytes) value.bytes_ = reader.bytes();
-    if (reader.type() == base::wire::kVarint) value.number_ = reader.uint();
-  }
+Field Field::of_protobuf(const KubeField& field, const WireField& stored) {
+  Field out;
+  out.present_ = true;
+  out.message_ = field.message;
+  out.bytes_ = stored.bytes;
+  if (stored.type == base::wire::kVarint) out.number_ = stored.bits;
   return out;
 }
 
-std::vector<Field> Field::protobuf_values(std::string_view name) const {
-  if (message_ == nullptr) return {};
+void Field::for_each_protobuf_value(std::string_view name,
+                                    absl::FunctionRef<void(const Field&)> visit) const {
+  if (message_ == nullptr) return;
+  const auto visit_all = [&](const KubeField& field, std::string_view message) {
+    for_each_field(message, field.number,
+                   [&](const WireField& stored) { visit(of_protobuf(field, stored)); });
+  };
+  // Unless the field is in an inlined message, the others need no look at the schema.
   const auto named = std::ranges::find(message_->fields, name, &KubeField::name);
-  if (named != message_->fields.end()) return protobuf_values(*named);
-  for (const KubeField& field : message_->fields) {
-    if (!field.inlined()) continue;
-    for (const Field& inlined : protobuf_values(field)) {
-      if (std::vector<Field> found = inlined.protobuf_values(name); !found.empty()) return found;
-    }
-  }
-  return {};
+  if (named != message_->fields.end()) return visit_all(*named, bytes_);
+  if (std::ranges::none_of(message_->fields, &KubeField::inlined)) return;
+  for_each_member(*message_, bytes_, [&](const ObjectMember& member) {
+    if (member.field != nullptr && member.field->name == name)
+      visit_all(*member.field, member.elements);
+  });
 }
 
 Field Field::operator[](std::string_view name) const {
   if (json_ == nullptr) {
-    const std::vector<Field> values = protobuf_values(name);
-    return values.empty() ? Field() : values.back();
+    Field last;
+    for_each_protobuf_value(name, [&](const Field& value) { last = value; });
+    return last;
   }
   const auto found = json_->find(name);
   return found == json_->end() ? Field() : of_json(*found);
 }
 
 std::vector<Field> Field::list(std::string_view name) const {
-  if (json_ == nullptr) return protobuf_values(name);
-  const Field field = (*this)[name];
   std::vector<Field> out;
+  if (json_ == nullptr) {
+    for_each_protobuf_value(name, [&](const Field& element) { out.push_back(element); });
+    return out;
+  }
+  const Field field = (*this)[name];
   if (!field.present_ || !field.json_->is_structured()) return out;
   for (const nlohmann::json& element : *field.json_) out.push_back(of_json(element));
   return out;
 }
 
 std::string Field::text_in(std::string_view name, std::string_view key) const {
-  constexpr uint32_t kKey = 1, kValue = 2;
   if (json_ != nullptr) return (*this)[name][key].text();
-  for (const Field& entry : protobuf_values(name)) {
-    std::string_view entry_key, value;
-    for (base::wire::Reader reader(entry.bytes_); reader.next();) {
-      if (reader.type() != base::wire::kBytes) continue;
-      if (reader.field() == kKey) entry_key = reader.bytes();
-      if (reader.field() == kValue) value = reader.bytes();
-    }
-    if (entry_key == key) return std::string(value);
-  }
-  return "";
+  std::string_view value;
+  for_each_protobuf_value(name, [&](const Field& element) {
+    if (const MapEntry entry = read_map_entry(element.bytes_); entry.key == key)
+      value = entry.value.bytes;
+  });
+  return std::string(value);
 }
 
 std::string Field::text() const {
@@ -116,17 +116,9 @@ bool Field::boolean() const {
 }
 
 std::optional<absl::Time> Field::time() const {
-  constexpr uint32_t kSeconds = 1, kNanos = 2;
-  absl::Time out = absl::UnixEpoch();
-  if (json_ != nullptr) {
-    if (!absl::ParseTime(absl::RFC3339_full, text(), &out, nullptr)) return std::nullopt;
-    return out;
-  }
-  if (bytes_.empty()) return std::nullopt;
-  for (base::wire::Reader reader(bytes_); reader.next();) {
-    if (reader.field() == kSeconds) out += absl::Seconds(reader.integer());
-    if (reader.field() == kNanos) out += absl::Nanoseconds(reader.integer());
-  }
+  if (json_ == nullptr) return read_protobuf_time(bytes_);
+  absl::Time out;
+  if (!absl::ParseTime(absl::RFC3339_full, text(), &out, nullptr)) return std::nullopt;
   return out;
 }
 

@@ -11,12 +11,14 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 
 namespace keelson::kubernetes {
 
 struct KubeField;
 struct KubeMessage;
+struct WireField;
 
 // A value inside a Document, which must outlive it. A field that is absent, or has another type
 // than the caller expects, reads as empty or zero.
@@ -43,8 +45,9 @@ class Field {
   friend class Document;
 
   static Field of_json(const nlohmann::json& json);
-  std::vector<Field> protobuf_values(const KubeField& field) const;
-  std::vector<Field> protobuf_values(std::string_view name) const;
+  static Field of_protobuf(const KubeField& field, const WireField& stored);
+  void for_each_protobuf_value(std::string_view name,
+                               absl::FunctionRef<void(const Field&)> visit) const;
 
   bool present_ = false;
   const nlohmann::json* json_ = nullptr;  // null in Protobuf

@@ -79,6 +79,10 @@ KubeMessages parse_kube_messages() {
 }  // namespace
 
 const KubeField* KubeMessage::find(uint32_t number) const {
+  // Most messages number their fields in order.
+  const size_t usual_index = number - 1;
+  if (usual_index < fields.size() && fields[usual_index].number == number)
+    return &fields[usual_index];
   const auto found = std::ranges::find(fields, number, &KubeField::number);
   return found == fields.end() ? nullptr : &*found;
 }
