@@ -135,6 +135,7 @@ type (
 		version
 		Hidden, Format, Text string
 		Truncated            bool
+		Changes              struct{ Rows []struct{ Kind, Text string } }
 	}
 	history struct {
 		Versions []version

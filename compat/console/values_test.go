@@ -22,8 +22,13 @@ const canary = "CANARY"
 func leaks(v visitor, key string) (found []string) {
 	escaped := url.QueryEscape(key)
 	routes := append([]string{"keys?prefix=" + escaped, "keys/deleted?prefix=" + escaped, "versions?key=" + escaped, "value?key=" + escaped}, dataRoutes...)
-	for _, each := range get[history](v, "versions", "key", key).Versions {
-		routes = append(routes, fmt.Sprintf("value?key=%s&revision=%d", escaped, each.Revision))
+	versions := get[history](v, "versions", "key", key).Versions
+	for _, each := range versions {
+		route := fmt.Sprintf("value?key=%s&revision=%d", escaped, each.Revision)
+		routes = append(routes, route)
+		for _, other := range versions {
+			routes = append(routes, fmt.Sprintf("%s&compare=%d", route, other.Revision))
+		}
 	}
 	forms := []string{canary, hex.EncodeToString([]byte(canary)), base64.StdEncoding.EncodeToString([]byte(canary)),
 		fmt.Sprintf("% x", canary[:3]), fmt.Sprintf("% x", canary[3:])}
@@ -80,6 +85,26 @@ func TestConfidentialValues(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The newest value does not give away that an earlier one is confidential.
+func TestDiffNeedsBothValues(t *testing.T) {
+	t.Parallel()
+	server, v := start(t, harness.Options{Kind: harness.Memory})
+	client := harness.Connect(t, server)
+	secret := put(t, client, "copy", `{"kind":"Secret","data":"`+canary+`"}`)
+	first, second := put(t, client, "copy", "first"), put(t, client, "copy", "second")
+	if found := leaks(v, "copy"); len(found) > 0 {
+		t.Errorf("sent by %v", found)
+	}
+	if got := get[value](v, "value", "key", "copy", "revision", second, "compare", secret); got.Hidden == "" {
+		t.Errorf("compared with a Secret: %+v", got)
+	}
+	got := get[value](v, "value", "key", "copy", "revision", second, "compare", first)
+	if rows := fmt.Sprint(got.Changes.Rows); rows != "[{removed first} {added second}]" {
+		t.Errorf("the changes are %s", rows)
+	}
+	v.expect(404, "GET", fmt.Sprint("/api/value?key=copy&compare=", secret-1), "")
 }
 
 func TestEncryptedResources(t *testing.T) {

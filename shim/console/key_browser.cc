@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
@@ -15,8 +16,8 @@
 #include "api/base/wire.h"
 #include "api/model/key_range.h"
 #include "api/model/key_value.h"
+#include "shim/console/value_json.h"
 #include "shim/console/value_policy.h"
-#include "shim/console/value_text.h"
 
 namespace keelson::console {
 namespace {
@@ -158,6 +159,12 @@ absl::StatusOr<std::string> newest_value(model::Store& store, std::string_view k
   return store_status(model::Error::kCompacted);
 }
 
+absl::StatusOr<Version> version_at(model::Store& store, std::string_view key, Revision revision) {
+  KEELSON_ASSIGN_OR_RETURN(RangeHead head, read_head(store, {key, ""}, revision));
+  if (!head.first) return absl::NotFoundError("the key does not exist at this revision");
+  return *std::move(head.first);
+}
+
 absl::StatusOr<std::string> required_key(const http::Query& query) {
   if (query.first("key").empty()) return store_status(model::Error::kEmptyKey);
   return key_parameter(query, "key");
@@ -247,18 +254,23 @@ JsonOrError list_versions(model::Store& store, const http::Query& query) {
 JsonOrError read_value(model::Store& store, const crypt::Keys& keys, const http::Query& query) {
   KEELSON_ASSIGN_OR_RETURN(const std::string key, required_key(query));
   KEELSON_ASSIGN_OR_RETURN(const Revision revision, number_parameter(query, "revision"));
-  KEELSON_ASSIGN_OR_RETURN(const RangeHead head, read_head(store, {key, ""}, revision));
-  if (!head.first) return absl::NotFoundError("the key does not exist at this revision");
-  KEELSON_ASSIGN_OR_RETURN(const std::string newest, newest_value(store, key));
-  Json out = describe_version(*head.first);
-  if (const auto reason = reason_to_hide(keys, key, head.first->value, newest); !reason.empty()) {
-    out["hidden"] = reason;
-    return out;
+  KEELSON_ASSIGN_OR_RETURN(const Revision compare, number_parameter(query, "compare"));
+  KEELSON_ASSIGN_OR_RETURN(const Version version, version_at(store, key, revision));
+  std::optional<Version> other;
+  if (compare != 0) {
+    KEELSON_ASSIGN_OR_RETURN(other, version_at(store, key, compare));
   }
-  ValueText value = format_value(head.first->value);
-  out["format"] = value.format;
-  out["text"] = std::move(value.text);
-  out["truncated"] = value.truncated;
+  KEELSON_ASSIGN_OR_RETURN(const std::string newest, newest_value(store, key));
+  std::string_view reason = reason_to_hide(keys, key, version.value, newest);
+  if (other && reason.empty()) reason = reason_to_hide(keys, key, other->value, newest);
+
+  Json out = describe_version(version);
+  if (other) out["compared"] = other->mod;
+  if (reason.empty()) {
+    out.update(other ? changes_json(other->value, version.value) : value_json(version.value));
+  } else {
+    out["hidden"] = reason;
+  }
   return out;
 }
 

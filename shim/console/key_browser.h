@@ -1,6 +1,6 @@
 // The routes of the key browser. They read this member's own state, so they need no leader. Keys
 // are written as diagnostics::printable() writes them, in parameters too. Thread-safe; the calls
-// take milliseconds, so they do not belong on an I/O thread.
+// take milliseconds or more, so they do not belong on an I/O thread.
 #pragma once
 
 #include <string>
@@ -22,7 +22,8 @@ JsonOrError list_deleted_keys(model::Store& store, const http::Query& query);
 // One page of the versions and deletions of ?key up to ?revision, newest first, without values.
 JsonOrError list_versions(model::Store& store, const http::Query& query);
 
-// The value of ?key at ?revision, if value_policy.h permits it. No other route returns values.
+// The value of ?key at ?revision, if value_policy.h permits it. With ?compare, its changes since
+// that revision instead, if both values are permitted. No other route returns values.
 JsonOrError read_value(model::Store& store, const crypt::Keys& keys, const http::Query& query);
 
 }  // namespace keelson::console

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "api/base/bytes.h"
 #include "api/base/utf8.h"
 #include "api/kubernetes/compression.h"
@@ -93,6 +94,34 @@ ValueText format_whole(std::string_view value) {
   return {"text", std::string(value.substr(0, kMaxValueText + 1))};
 }
 
+// The first line of the metadata and of managedFields, and how their further lines begin.
+struct ObjectSyntax {
+  std::string_view metadata, in_metadata, field, in_field, field_end;
+};
+constexpr ObjectSyntax kYamlSyntax{"metadata:", "  ", "  managedFields:", "    ", ""};
+constexpr ObjectSyntax kJsonSyntax{R"(  "metadata": {)", "    ", R"(    "managedFields": [)",
+                                   "      ", "    ]"};
+
+void take_managed_fields(ValueLines& value, const ObjectSyntax& syntax) {
+  std::vector<std::string_view>& lines = value.others;
+  const auto end_of = [&](auto first, std::string_view indent) {
+    // An empty line is inside a block of YAML, unless it is the last.
+    return std::find_if(first + 1, lines.end(), [&](const std::string_view& line) {
+      return line.empty() ? &line == &lines.back() : !line.starts_with(indent);
+    });
+  };
+  const auto metadata = std::ranges::find(lines, syntax.metadata);
+  if (metadata == lines.end()) return;
+  const auto metadata_end = end_of(metadata, syntax.in_metadata);
+  const auto first = std::find(metadata, metadata_end, syntax.field);
+  if (first == metadata_end) return;
+  auto end = end_of(first, syntax.in_field);
+  if (!syntax.field_end.empty() && end != lines.end() && end->starts_with(syntax.field_end)) ++end;
+  value.managed_fields_at = static_cast<size_t>(first - lines.begin());
+  value.managed_fields.assign(first, end);
+  lines.erase(first, end);
+}
+
 }  // namespace
 
 ValueText format_value(std::string_view value) {
@@ -100,6 +129,21 @@ ValueText format_value(std::string_view value) {
   ValueText out = format_whole(kubernetes::decompress(value, buffer).value_or(value));
   out.truncated = out.text.size() > kMaxValueText;
   if (out.truncated) out.text.resize(kMaxValueText);
+  return out;
+}
+
+ValueLines split_value(const ValueText& value) {
+  ValueLines out;
+  out.truncated = value.truncated;
+  for (const absl::string_view line : absl::StrSplit(value.text, '\n')) {
+    if (out.others.size() == kMaxValueLines) {
+      out.truncated = true;
+      break;
+    }
+    out.others.emplace_back(line.data(), line.size());
+  }
+  if (value.format == "protobuf") take_managed_fields(out, kYamlSyntax);
+  if (value.format == "json" || value.format == "cbor") take_managed_fields(out, kJsonSyntax);
   return out;
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace keelson::console {
 
@@ -19,5 +20,17 @@ struct ValueText {
 };
 // An object that kube-apiserver has compressed is shown as it was before.
 ValueText format_value(std::string_view value);
+
+// Bounds the memory of a diff. Only a text of very short lines has more.
+inline constexpr size_t kMaxValueLines = 250'000;
+
+// Points into a ValueText.
+struct ValueLines {
+  std::vector<std::string_view> managed_fields;  // those of a Kubernetes object's own metadata
+  std::vector<std::string_view> others;          // never empty
+  size_t managed_fields_at = 0;                  // how many lines precede them
+  bool truncated = false;                        // by kMaxValueText or kMaxValueLines
+};
+ValueLines split_value(const ValueText& value);
 
 }  // namespace keelson::console

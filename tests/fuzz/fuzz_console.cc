@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "api/base/check.h"
 #include "api/base/utf8.h"
@@ -14,6 +15,7 @@
 #include "api/kubernetes/objects/object.h"
 #include "shim/console/host_check.h"
 #include "shim/console/kube_protobuf.h"
+#include "shim/console/line_diff.h"
 #include "shim/console/value_text.h"
 #include "tests/support/compressed_object.h"
 
@@ -47,6 +49,17 @@ void show(std::string_view stored) {
   }
 }
 
+void compare(std::string_view old_value, std::string_view new_value) {
+  const ValueText old_text = format_value(old_value), new_text = format_value(new_value);
+  const ValueLines before = split_value(old_text), after = split_value(new_text);
+  std::vector<std::string_view> old_lines, new_lines;
+  for (const DiffLine& line : diff_lines(before.others, after.others)) {
+    if (line.kind != DiffLine::Kind::kAdded) old_lines.push_back(line.text);
+    if (line.kind != DiffLine::Kind::kRemoved) new_lines.push_back(line.text);
+  }
+  KEELSON_CHECK(old_lines == before.others && new_lines == after.others, "a diff has both texts");
+}
+
 void read_as_object(std::string_view stored) {
   constexpr int64_t kPorts[] = {1, 30'080};
   kubernetes::take_node_ports(stored, kPorts);
@@ -76,6 +89,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   keelson::console::show(input);
   // The fuzzer would not find the checksum that guards the DEFLATE decoder.
   keelson::console::show(keelson::tests::compression_frame(1, input));
+  keelson::console::compare(input, input.substr(size / 2));
   keelson::console::read_as_object(input);
   keelson::console::check_host(input);
   return 0;

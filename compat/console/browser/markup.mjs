@@ -1,4 +1,4 @@
-// HTML in keys and values stays text on every page that shows it, long keys can be opened, and the diff is right.
+// HTML in keys and values stays text on every page that shows it, and long keys can be opened.
 
 import assert from 'node:assert/strict';
 import {inBrowser} from './support.mjs';
@@ -6,26 +6,6 @@ import {inBrowser} from './support.mjs';
 // TestMarkupIsShownAsText has the same text.
 const MARKUP = '<img src=x onerror="document.title=\'owned\'"><script>alert(1)</script>';
 const KEY = `/${MARKUP}/\\x00\\xff#?&`;
-
-/** Runs in the page. Compares diff() on random texts with the length of their longest common subsequence. */
-async function findWrongDiff() {
-  const {diff} = await import('/diff.js');
-  const text = () => Array.from({length: 1 + Math.random() * 12}, () => 'abc'[Math.floor(Math.random() * 3)]);
-  const long = (prefix) => Array.from({length: 1500}, (_, i) => prefix + i);
-  for (const [a, b] of [[long('a'), long('b')], ...Array.from({length: 3000}, () => [text(), text()])]) {
-    let common = new Array(b.length + 1).fill(0);
-    for (const line of a) {
-      const row = [0];
-      for (const [j, other] of b.entries()) row.push(line === other ? common[j] + 1 : Math.max(row[j], common[j + 1]));
-      common = row;
-    }
-    const lines = diff(a.join('\n'), b.join('\n'));
-    const without = (kind) => lines.filter((line) => line.kind !== kind).map((line) => line.text).join();
-    const shortest = lines.length === a.length + b.length - common.at(-1);
-    if (without('added') !== a.join() || without('removed') !== b.join() || !shortest) return {a, b, lines};
-  }
-  return null;
-}
 
 await inBrowser(async (visit, page) => {
   const showsAsText = async (...texts) => {
@@ -49,7 +29,6 @@ await inBrowser(async (visit, page) => {
   }
   await visit.open(`keys?prefix=${encodeURIComponent(MARKUP)}`);
   await showsAsText(directory, 'No keys');
-  assert.equal(await page.evaluate(findWrongDiff), null);
 
   // The Space page has only the start of a long key, and still leads to it.
   const openLongKey = async (parent) => {

@@ -64,8 +64,8 @@ const PAGES = {
     await visit.open(POD);
     await visit.after(() => page.getByRole('link', {name: /^Diff/}).click());
     assert.deepEqual(await page.locator('del:visible, ins:visible').allTextContents(),
-      ['-     image: shop/web:1.4.0', '+     image: shop/web:1.5.0', '-   phase: Pending', '+   phase: Running']);
-    await checkFold(page, 'managedFields (2 changed lines)', '+         f:Running: {}');
+      ['-       image: shop/web:1.4.0', '+       image: shop/web:1.5.0', '-   phase: Pending', '+   phase: Running']);
+    await checkFold(page, 'managedFields (2 changed lines)', '+           f:Running: {}');
   },
   async deleted(visit) {
     await visit.open('keys?prefix=/registry/');

@@ -39,7 +39,13 @@ interface Space {
 interface Version {
   revision: number; deleted: boolean; version: number; create_revision: number; lease: string; bytes: number;
 }
-interface Value extends Version { hidden?: string; format?: string; text?: string; truncated?: boolean }
+type DiffRow = {kind: 'same' | 'added' | 'removed'; text: string} | {kind: 'skipped'; count: number} | {kind: 'fold' | 'cut'};
+interface Changes { equal: boolean; rows: DiffRow[]; managed_fields: {heading: string; changed: number; rows: DiffRow[]} }
+interface Value extends Version {
+  hidden?: string; format?: string; truncated?: boolean;
+  text?: string; managed_fields?: {first: number; count: number};
+  compared?: number; changes?: Changes;
+}
 interface Versions { key: string; versions: Version[]; next: number; compacted: number }
 interface KeyEntry { key: string; keys?: number; current?: Version; deleted_revision?: number }
 interface KeyPage { prefix: string; keys?: number; next: string; entries: KeyEntry[] }

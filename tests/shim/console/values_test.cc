@@ -103,9 +103,9 @@ TEST(ValueText, KeepsTheFieldsOfANewerKubernetesAmongTheKnownOnes) {
 kind: Pod
 spec:
   containers:
-  - name: web
-    900: new
-  - name: log
+    - name: web
+      900: new
+    - name: log
   priority: -10
   901: 7
 )");
@@ -126,8 +126,19 @@ metadata:
   name: 5
 spec:
   volumes:
-  - 2: 0xfe
+    - 2: 0xfe
 )");
+}
+
+TEST(ValueText, FindsOnlyTheManagedFieldsOfTheObjectItself) {
+  const ValueText pod = format_value(kube_value(
+      "Pod", proto_field(1, proto_field(1, "web") + proto_field(17, proto_field(1, "a\n\nb")))));
+  const ValueLines lines = split_value(pod);
+  EXPECT_EQ(lines.managed_fields_at, 4);
+  EXPECT_EQ(lines.managed_fields.size(), 5);
+  EXPECT_EQ(lines.others.size(), 5);
+  const ValueText other = format_value(R"({"metadata":{"a":1},"spec":{"managedFields":[1]}})");
+  EXPECT_TRUE(split_value(other).managed_fields.empty());
 }
 
 TEST(ValueText, BoundsDeepNestingInKnownFields) {
@@ -138,14 +149,17 @@ TEST(ValueText, BoundsDeepNestingInKnownFields) {
   for (int i = 0; i < 100'000; ++i) maps += R"({"a":)";
   EXPECT_TRUE(format_value(in_managed_fields(maps + "1" + std::string(100'000, '}'))).truncated);
   const std::string lists = std::string(200'000, '[') + std::string(200'000, ']');
-  EXPECT_TRUE(format_value(in_managed_fields(lists)).text.ends_with("- - []\n"));
+  const ValueText nested_lists = format_value(in_managed_fields(lists));
+  EXPECT_TRUE(nested_lists.truncated);
+  EXPECT_EQ(nested_lists.text.size(), kMaxValueText);
 
   std::string schema;
   for (int i = 0; i < 5000; ++i) schema = proto_field(24, proto_field(1, schema));
   for (const uint32_t number : {1, 4, 7, 2}) schema = proto_field(number, schema);
   const std::string text =
       format_value(kube_value("CustomResourceDefinition", schema, "apiextensions.k8s.io/v1")).text;
-  EXPECT_NE(text.find("openAPIV3Schema:\n        items:\n          items:\n"), std::string::npos);
+  EXPECT_NE(text.find("openAPIV3Schema:\n          items:\n            items:\n"),
+            std::string::npos);
   EXPECT_LT(text.size(), 3 * schema.size());
 }
 

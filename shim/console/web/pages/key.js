@@ -1,16 +1,10 @@
 // One key: its versions, a value, and the difference between two values.
 
-import {diff} from '../diff.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
-import {FOLD, foldManagedFields} from '../managed_fields.js';
 import {badge, card, code, href, link, muted, notice, pager, table} from '../widgets.js';
 import {keyPath} from './keys.js';
 
-/** @typedef {import('../diff.js').Line} Line */
-
-const CONTEXT_LINES = 4;
-const MAX_DIFF_LINES = 5000;
 /** @type {Record<string, string>} */
 const FORMATS = {json: 'JSON', protobuf: 'Kubernetes Protobuf', cbor: 'CBOR', text: 'Text', binary: 'Binary'};
 
@@ -19,98 +13,74 @@ function textBox(label, content) {
   return h('div', {class: 'value', role: 'region', 'aria-label': label, tabindex: '0'}, content);
 }
 
-/** Takes the place of managedFields. @param {string} lines its text @param {string} note @param {Child} content */
-function fold(lines, note, content) {
-  const indent = lines.slice(0, lines.search(/\S/));
+/** Takes the place of managedFields. @param {string} heading its first line @param {string} note @param {Child} content */
+function fold(heading, note, content) {
+  const indent = heading.slice(0, heading.search(/\S/));
   return h('details', {}, h('summary', {}, indent, h('span', {}, `managedFields (${note})`)), content);
 }
 
 /** @param {Value} value */
-function valueBox(value) {
-  const {text, folded} = foldManagedFields(value);
-  if (!folded) return textBox('Value', text);
-  const [before, after] = text.split(FOLD);
-  const note = format.plural(folded.split('\n').length, 'line');
-  return textBox('Value', [before, fold(folded, note, folded), after?.slice(1)]);
+function valueBox({text = '', managed_fields: managed}) {
+  if (!managed?.count) return textBox('Value', text);
+  const lines = text.split('\n');
+  const end = managed.first + managed.count;
+  const folded = lines.slice(managed.first, end).join('\n');
+  return textBox('Value', [`${lines.slice(0, managed.first).join('\n')}\n`,
+    fold(folded, format.plural(managed.count, 'line'), folded), lines.slice(end).join('\n')]);
 }
 
-/** The changed lines and those around them. @param {Line[]} lines @param {HTMLElement} [folded] shown for FOLD */
-function changeRows(lines, folded) {
-  const nearChange = (/** @type {number} */ i) =>
-    lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1).some((line) => line.kind !== 'same');
-  /** @type {HTMLElement[]} */
-  const shown = [];
-  let skipped = 0;
-  const noteSkipped = () => {
-    if (skipped > 0) shown.push(h('span', {class: 'muted'}, `⋯ ${format.plural(skipped, 'unchanged line')}`));
-    skipped = 0;
-  };
-  for (const [i, {kind, text}] of lines.entries()) {
-    if (shown.length >= MAX_DIFF_LINES) return [...shown, muted('Further changes are not shown.')];
-    if (text !== FOLD && !nearChange(i)) {
-      skipped++;
-      continue;
-    }
-    noteSkipped();
-    if (folded && text === FOLD) shown.push(folded);
-    else if (kind === 'same') shown.push(h('span', {}, `  ${text}`));
-    else shown.push(kind === 'added' ? h('ins', {}, `+ ${text}`) : h('del', {}, `- ${text}`));
+/** @param {DiffRow} row @param {HTMLElement} [folded] the changes of managedFields @returns {Child} */
+function changeRow(row, folded) {
+  switch (row.kind) {
+    case 'same': return h('span', {}, `  ${row.text}`);
+    case 'added': return h('ins', {}, `+ ${row.text}`);
+    case 'removed': return h('del', {}, `- ${row.text}`);
+    case 'skipped': return h('span', {class: 'muted'}, `⋯ ${format.plural(row.count, 'unchanged line')}`);
+    case 'fold': return folded;
+    default: return muted('Further changes are not shown.');
   }
-  noteSkipped();
-  return shown;
 }
 
-/** The fold of a diff. Either text may be "". @param {string} before @param {string} after */
-function foldedChanges(before, after) {
-  if (before === after) return fold(`  ${after}`, 'unchanged', after.replace(/^/gm, '  '));
-  const lines = diff(before, after).filter((line) => line.text);
-  const changed = lines.filter((line) => line.kind !== 'same').length;
-  return fold(`  ${after || before}`, format.plural(changed, 'changed line'), changeRows(lines));
+/** @param {Changes} changes */
+function diffBox({equal, rows, managed_fields: managed}) {
+  if (equal) return muted('The two values are equal.');
+  const note = managed.changed ? format.plural(managed.changed, 'changed line') : 'unchanged';
+  const folded = fold(`  ${managed.heading}`, note, managed.rows.map((row) => changeRow(row)));
+  return textBox('Changes', rows.map((row) => changeRow(row, folded)));
 }
 
-/** @param {Value} older @param {Value} newer */
-function diffBox(older, newer) {
-  if (older.text === newer.text) return muted('The two values are equal.');
-  const before = foldManagedFields(older);
-  const after = foldManagedFields(newer);
-  return textBox('Changes', changeRows(diff(before.text, after.text), foldedChanges(before.folded, after.folded)));
+/** @param {Value} value */
+function valueContent(value) {
+  if (value.hidden) return notice('info', value.hidden);
+  const warning = value.truncated && notice('warning', 'The value is too long; only its start is shown.');
+  if (value.changes) return [warning, diffBox(value.changes)];
+  return [warning, value.text ? valueBox(value) : muted('The value is empty.')];
 }
 
-/** @param {Value} value @param {Value | undefined} other */
-function valueContent(value, other) {
-  const hidden = value.hidden ?? other?.hidden;
-  if (hidden) return notice('info', hidden);
-  return [
-    (value.truncated || other?.truncated) && notice('warning', 'The value is too long; only its start is shown.'),
-    other && diffBox(other, value),
-    !other && (value.text ? valueBox(value) : muted('The value is empty.')),
-  ];
-}
-
-/** @param {Versions} history @param {Params} here @param {Value} value @param {Value | undefined} other */
-function compareForm(history, here, value, other) {
+/** @param {Versions} history @param {Params} here @param {Value} value */
+function compareForm(history, here, value) {
   const revisions = history.versions.filter((each) => !each.deleted).map((each) => each.revision);
   const candidates = revisions.filter((revision) => revision !== value.revision);
-  if (other && !candidates.includes(other.revision)) candidates.push(other.revision);
-  if (candidates.length === 0 || value.hidden) return false;
+  if (value.compared && !candidates.includes(value.compared)) candidates.push(value.compared);
+  if (candidates.length === 0 || (value.hidden && !value.compared)) return false;
   const select = h('select', {id: 'compare'}, h('option', {value: ''}, 'nothing'), candidates.map((revision) =>
-    h('option', {value: String(revision), selected: revision === other?.revision}, `revision ${revision}`)));
+    h('option', {value: String(revision), selected: revision === value.compared}, `revision ${revision}`)));
   select.addEventListener('change', () => {
     location.hash = href('key', {...here, revision: value.revision, compare: select.value});
   });
   return h('div', {class: 'row'}, h('label', {for: 'compare'}, 'Compare with'), select);
 }
 
-/** @param {Versions} history @param {Params} here @param {Value} value @param {Value | undefined} other */
-function valueCard(history, here, value, other) {
-  const title = other ? `Changes from revision ${other.revision} to ${value.revision}`
+/** @param {Versions} history @param {Params} here @param {Value} value */
+function valueCard(history, here, value) {
+  const title = value.compared ? `Changes from revision ${value.compared} to ${value.revision}`
     : `Value at revision ${value.revision}`;
   return h('section', {class: 'card stack'},
-    h('div', {class: 'row spread'}, h('h2', {}, title), compareForm(history, here, value, other)),
+    h('div', {class: 'row spread'}, h('h2', {}, title), compareForm(history, here, value)),
     muted(value.format && [badge('plain', FORMATS[value.format] ?? value.format), ' '],
       `${format.bytes(value.bytes)}, version ${value.version}, created at revision ${value.create_revision}`,
       value.lease && [', lease ', link('lease', {id: value.lease}, value.lease)]),
-    valueContent(value, other));
+    valueContent(value));
 }
 
 /** @param {Versions} history @param {Params} here @param {number} selected */
@@ -139,14 +109,14 @@ export async function showKey(view) {
   const selected = Number(view.param('revision')) || history.versions.find((each) => !each.deleted)?.revision;
   // A version that was current at the compaction can be read only at that revision.
   const oldest = history.versions.at(-1)?.revision ?? 0;
-  const read = (/** @type {number | undefined} */ revision) => (revision
-    ? view.get('value', {key: here.key, revision: revision === oldest ? Math.max(revision, history.compacted) : revision})
-    : undefined);
-  const [value, other] = await Promise.all([read(selected), read(Number(view.param('compare')))]);
+  const readable = (/** @type {number} */ revision) =>
+    (revision === oldest ? Math.max(revision, history.compacted) : revision);
+  const compare = view.param('compare') && readable(Number(view.param('compare')));
+  const value = selected ? await view.get('value', {key: here.key, revision: readable(selected), compare}) : undefined;
   const deleted = !here.from && Boolean(history.versions[0]?.deleted);
   view.body.replaceChildren(
     h('div', {class: 'card stack'}, keyPath(history.key, deleted),
       h('p', {}, h('strong', {}, code(history.key)), deleted && [' ', badge('critical', 'deleted')])),
     h('div', {class: 'split'}, historyCard(history, here, value?.revision ?? 0),
-      value ? valueCard(history, here, value, other) : card('Value', muted('The key has no value.'))));
+      value ? valueCard(history, here, value) : card('Value', muted('The key has no value.'))));
 }
