@@ -75,17 +75,20 @@ function(keelson_with_bugs name library)
   target_link_libraries(${name} PUBLIC ${library})
 endfunction()
 
-# keelson_test(NAME [TIMEOUT seconds] [EXCEPT pattern...] [DEPS target...])
+# keelson_test(NAME [ONE_THREAD] [TIMEOUT seconds] [EXCEPT pattern...] [DEPS target...])
 #   Declares the *_test.cc files of the calling folder as one GoogleTest binary, which the target all_tests
-#   builds. ctest runs it under NAME, without the cases that match EXCEPT.
+#   builds. ctest runs it under NAME, without the cases that match EXCEPT. Under TSan, neither happens with ONE_THREAD.
 function(keelson_test name)
-  cmake_parse_arguments(arg "" "TIMEOUT" "EXCEPT;DEPS" ${ARGN})
+  cmake_parse_arguments(arg "ONE_THREAD" "TIMEOUT" "EXCEPT;DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
   add_executable(${name} ${sources})
   keelson_own_code(${name})
   # Optimising GoogleTest's macros takes longer than running them. The code under test is optimised.
   target_compile_options(${name} PRIVATE -O0)
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
+  if(arg_ONE_THREAD AND KEELSON_SANITIZE STREQUAL "thread")
+    return()
+  endif()
   add_test(NAME ${name} COMMAND ${name})
   add_dependencies(all_tests ${name})
   if(NOT arg_TIMEOUT)

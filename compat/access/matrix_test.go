@@ -64,6 +64,8 @@ func callers(tokens tokenType) []caller {
 type cell struct{ name, outcome string }
 
 // TestPermissionMatrix checks every cell twice: against the rights that the row needs, and against etcd's response.
+//
+//keelson:ci etcd
 func TestPermissionMatrix(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
 		compareWithEtcd(t, tokens, time.Hour, callers(tokens))
@@ -193,6 +195,8 @@ func normalize(message protoreflect.Message) {
 }
 
 // TestMatrixIsComplete fails if etcd or Keelson has an RPC without a row, or without its gateway routes.
+//
+//keelson:ci
 func TestMatrixIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, method := range methodsIn((&pb.RangeRequest{}).ProtoReflect().Descriptor().ParentFile()) {

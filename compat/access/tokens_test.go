@@ -64,6 +64,7 @@ func expectSharedTokens(t *testing.T, tokens tokenType, servers []*harness.Serve
 	}
 }
 
+//keelson:ci
 func TestTokenWorksOnEveryMember(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
 		expectSharedTokens(t, tokens, harness.StartCluster(t, memberOptions(tokens.flag(t, time.Hour)), 3))
@@ -145,6 +146,7 @@ func TestARevokedTokenCannotAdministerThroughALaggingMember(t *testing.T) {
 	}
 }
 
+//keelson:ci
 func TestRestart(t *testing.T) {
 	forEachTokenType(t, func(t *testing.T, tokens tokenType) {
 		forEach(t, harness.DurableBackends, func(t *testing.T, kind harness.Kind) {

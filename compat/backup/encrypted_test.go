@@ -26,6 +26,8 @@ func expectNoPlaintext(t *testing.T, folder string) {
 }
 
 // TestEncryptedBackups restores a full backup of one key and changes of another to each backend.
+//
+//keelson:ci
 func TestEncryptedBackups(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)

@@ -46,6 +46,8 @@ func TestRestoreToExactTimes(t *testing.T) {
 }
 
 // TestRevisionsHistoryAndLeases checks what a restored store has besides its keys.
+//
+//keelson:ci
 func TestRevisionsHistoryAndLeases(t *testing.T) {
 	t.Parallel()
 	d := newDirectory(t)

@@ -38,6 +38,8 @@ func endure(t *testing.T, faults []fault, compositions ...[]harness.Kind) {
 }
 
 // TestAccidents lets members and the lines between them fail for a while.
+//
+//keelson:ci
 func TestAccidents(t *testing.T) { endure(t, accidents, onlyKeelson) }
 
 // TestDiskFaults slows and stalls the syncs of members.

@@ -10,6 +10,8 @@ import (
 )
 
 // TestLeaderFaults ends, kills and pauses the leader again and again, while clients work.
+//
+//keelson:ci
 func TestLeaderFaults(t *testing.T) {
 	t.Parallel()
 	rounds := 1

@@ -31,16 +31,23 @@ func parseAll(t *testing.T) map[string]*Script {
 	return scripts
 }
 
+//keelson:ci etcd
 func TestEtcd(t *testing.T) { runAll(t, harness.Etcd) }
 
+//keelson:ci
 func TestMemory(t *testing.T) { runAll(t, harness.Memory) }
 
+//keelson:ci
 func TestNative(t *testing.T) { runAll(t, harness.Native) }
 
+//keelson:ci
 func TestSQLite(t *testing.T) { runAll(t, harness.SQLite) }
 
+//keelson:ci
 func TestPostgres(t *testing.T) { runAll(t, harness.Postgres) }
-func TestMySQL(t *testing.T)    { runAll(t, harness.MySQL) }
+
+//keelson:ci
+func TestMySQL(t *testing.T) { runAll(t, harness.MySQL) }
 
 func TestExample(t *testing.T) { runAll(t, harness.Example) }
 

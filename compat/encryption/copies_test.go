@@ -26,6 +26,8 @@ func mustMigrate(t *testing.T, flags ...string) {
 }
 
 // The copies of `keelson migrate` were plaintext, which a database keeps in its own files after it is encrypted again.
+//
+//keelson:ci etcd
 func TestACopyStaysEncrypted(t *testing.T) {
 	t.Parallel()
 	r := newRun(t, harness.Native)
@@ -81,6 +83,8 @@ func TestAPlaintextSnapshotIsRestoredEncrypted(t *testing.T) {
 }
 
 // A member whose flags lacked --encryption-config joined, and stored all Secrets in plaintext.
+//
+//keelson:ci
 func TestANewMemberNeedsTheKeys(t *testing.T) {
 	t.Parallel()
 	r := newRun(t, harness.Native)

@@ -167,6 +167,8 @@ func secrets() int {
 
 // Secrets older than the protection, and newer ones; another key and other seeds under way; restarts without the old
 // key, and at last without any; etcd on the directory before and after the way back.
+//
+//keelson:ci
 func TestNoSecretIsFound(t *testing.T) {
 	for _, kind := range harness.DurableBackends {
 		for _, provider := range []string{"aesgcm", "aescbc", "secretbox"} {

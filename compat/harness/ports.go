@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"sync"
 	"syscall"
 )
@@ -21,9 +22,14 @@ const (
 var (
 	portLock  sync.Mutex
 	portsUsed = map[int]bool{}
+	// Suites run side by side, and a server that is down must keep its port. So a process locks one byte of this
+	// file for each port that it gives, until it exits.
+	portClaims = sync.OnceValues(func() (*os.File, error) {
+		return os.OpenFile(fmt.Sprintf("/tmp/keelson-test-ports-%d", os.Getuid()), os.O_RDWR|os.O_CREATE, 0o600)
+	})
 )
 
-// FreePort gives a loopback port that nothing listens on and that this process has not given before.
+// FreePort gives a loopback port that nothing listens on and that no running test process has given.
 //
 // A process that another test starts right now has a copy of the probing socket until it executes its program:
 // closed here, the port would still be taken for that moment. So none starts while the port is probed.
@@ -44,20 +50,25 @@ func FreePorts(count int) (int, error) {
 	}
 }
 
-// portTaken requires portLock.
-func portTaken(port int) bool {
-	return portsUsed[port] || firstEtcdTestPort <= port && port <= lastEtcdTestPort
+// claimPort reports whether the port is now this process's, and was not before. It requires portLock.
+func claimPort(claims *os.File, port int) bool {
+	if portsUsed[port] || firstEtcdTestPort <= port && port <= lastEtcdTestPort {
+		return false
+	}
+	lock := syscall.Flock_t{Type: syscall.F_WRLCK, Start: int64(port), Len: 1}
+	portsUsed[port] = syscall.FcntlFlock(claims.Fd(), syscall.F_SETLK, &lock) == nil
+	return portsUsed[port]
 }
 
 // reservePorts reports whether all ports in [from, to) were free.
 func reservePorts(from, to int) bool {
 	portLock.Lock()
 	defer portLock.Unlock()
+	claims, err := portClaims()
 	for port := from; port < to; port++ {
-		if portTaken(port) {
+		if err != nil || !claimPort(claims, port) {
 			return false
 		}
-		portsUsed[port] = true
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil || listener.Close() != nil {
 			return false
@@ -70,16 +81,19 @@ func reservePorts(from, to int) bool {
 func listenOnFreePort() (net.Listener, int, error) {
 	portLock.Lock()
 	defer portLock.Unlock()
+	claims, err := portClaims()
+	if err != nil {
+		return nil, 0, err
+	}
 	for range 1000 {
 		port := firstPort + rand.IntN(lastPort-firstPort)
-		if portTaken(port) {
+		if !claimPort(claims, port) {
 			continue
 		}
 		listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 		if err != nil {
 			continue
 		}
-		portsUsed[port] = true
 		return listener, port, nil
 	}
 	return nil, 0, fmt.Errorf("harness: no free port between %d and %d", firstPort, lastPort)

@@ -12,6 +12,8 @@ import (
 )
 
 // TestLeaderKills has an API server on three members, whose leader is killed under load.
+//
+//keelson:ci kube-apiserver
 func TestLeaderKills(t *testing.T) {
 	t.Parallel()
 	kills := 3

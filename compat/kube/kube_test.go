@@ -65,6 +65,8 @@ func TestSQL(t *testing.T) {
 }
 
 // TestTLS does the same over TLS with client certificates.
+//
+//keelson:ci kube-apiserver
 func TestTLS(t *testing.T) {
 	files := harness.MutualTLS(t)
 	scenario(t, newest, amount{custom: 1, each: 15, events: 10, kills: 1}, harness.Options{Kind: harness.Native, TLS: files})

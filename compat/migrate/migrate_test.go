@@ -83,6 +83,8 @@ func onEtcd(t *testing.T, snapshot string, wanted content, flags ...string) {
 }
 
 // etcd to SQLite to PostgreSQL to native to etcd, every stage seen through its own server.
+//
+//keelson:ci etcd etcdctl etcdutl
 func TestAroundAllStores(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	place := "snapshot:" + snapshot
@@ -116,6 +118,8 @@ func gone(t *testing.T, database string) {
 }
 
 // A server that runs is moved by a snapshot of it, over TLS with certificates on both sides.
+//
+//keelson:ci etcd
 func TestFromARunningServer(t *testing.T) {
 	seed := harness.Seed(t)
 	for _, kind := range harness.Turn(t, seed, harness.Etcd, harness.Native, harness.SQLite) {
@@ -140,6 +144,8 @@ func TestFromARunningServer(t *testing.T) {
 }
 
 // etcd itself starts on a directory that was made for Keelson.
+//
+//keelson:ci etcd etcdctl etcdutl
 func TestEtcdStartsOnAMadeDirectory(t *testing.T) {
 	wanted, snapshot := loadedEtcd(t)
 	options, place := holder(t, harness.Native)

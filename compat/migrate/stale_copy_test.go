@@ -12,6 +12,8 @@ import (
 )
 
 // The command said "verified against the source" about a copy that lacked acknowledged writes.
+//
+//keelson:ci etcd
 func TestASourceInUseIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []harness.Kind{harness.Etcd, harness.Native} {
@@ -47,6 +49,8 @@ func TestASourceInUseIsRefused(t *testing.T) {
 }
 
 // A resumed watch waited for a revision that the restored store had yet to reach, and missed the changes before it.
+//
+//keelson:ci
 func TestARestoredSnapshotIsBumped(t *testing.T) {
 	t.Parallel()
 	lost, snapshot := loadedEtcd(t)

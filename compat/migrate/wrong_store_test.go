@@ -42,6 +42,7 @@ func pointAt(s *harness.Server, place string) {
 	s.Flags = []string{"--backend-url=" + strings.Replace(place, "sqlite:", "sqlite://", 1)}
 }
 
+//keelson:ci
 func TestAMissingStoreIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, kind := range harness.SQLBackends {
@@ -104,6 +105,7 @@ func TestAnotherClustersCopyIsRefused(t *testing.T) {
 	harness.ExpectRefusal(t, s, "the database holds the store")
 }
 
+//keelson:ci
 func TestACopyIsOutdatedOnceItsSourceIsServed(t *testing.T) {
 	t.Parallel()
 	for _, kinds := range [][2]harness.Kind{{harness.Native, harness.Postgres}, {harness.MySQL, harness.Postgres}, {harness.Postgres, harness.Native}} {
@@ -132,6 +134,7 @@ func TestACopyIsOutdatedOnceItsSourceIsServed(t *testing.T) {
 	}
 }
 
+//keelson:ci
 func TestABackendIsChangedOnlyByAMigration(t *testing.T) {
 	t.Parallel()
 	for _, kind := range harness.SQLBackends {

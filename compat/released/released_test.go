@@ -36,6 +36,8 @@ func expected(t *testing.T, release, name string) []string {
 
 // TestStores has the built server open every store of every release: twice, for the first start may write
 // what the second one reads, and once more behind writes of its own.
+//
+//keelson:ci
 func TestStores(t *testing.T) {
 	for _, store := range Stores {
 		for _, release := range releasesWith(t, store.Name) {
@@ -101,6 +103,8 @@ func revisionOf(t *testing.T, view []string) (revision int64) {
 }
 
 // TestCluster starts the built server on all three members of a release, writes, and restarts them.
+//
+//keelson:ci
 func TestCluster(t *testing.T) {
 	for _, release := range releasesWith(t, "cluster") {
 		t.Run(filepath.Base(release), func(t *testing.T) {
@@ -129,6 +133,8 @@ func TestCluster(t *testing.T) {
 
 // TestBackups restores the backups of a release. It then upgrades the store that wrote them, whose newest point must be
 // restored without a further flag.
+//
+//keelson:ci
 func TestBackups(t *testing.T) {
 	binary := harness.MustValue(harness.KeelsonBinary())(t)
 	for _, store := range BackedUp {
@@ -162,6 +168,8 @@ func TestBackups(t *testing.T) {
 }
 
 // TestMissingWrites upgrades a store that warns about missing writes. It must start, and warn until that is dismissed.
+//
+//keelson:ci
 func TestMissingWrites(t *testing.T) {
 	for _, release := range releasesWith(t, LacksWrites.Name) {
 		folder := t.TempDir()
@@ -207,6 +215,8 @@ func again(t *testing.T, s *harness.Server) {
 }
 
 // TestNames finds every flag, path and metric of the last release in the built server.
+//
+//keelson:ci
 func TestNames(t *testing.T) {
 	binary, err := harness.KeelsonBinary()
 	harness.Must(t, err)

@@ -94,6 +94,8 @@ func (i *instance) keep(ctx context.Context, lease int64) (ttl int64, err error)
 
 // TestALeaseLivesWhoeverKeepsIt: granted through one, kept through others, also while the first is gone;
 // then it ends, once, and not too early.
+//
+//keelson:ci
 func TestALeaseLivesWhoeverKeepsIt(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

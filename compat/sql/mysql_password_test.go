@@ -35,6 +35,8 @@ func askForThePassword(connection net.Conn) (received []string) {
 }
 
 // Connector/C took the request for TLS as proof of it, and sent the bare password to a server without TLS.
+//
+//keelson:ci
 func TestMySQLPasswordIsNotSentInPlaintext(t *testing.T) {
 	t.Parallel()
 	const requestForPublicKey = "\x02"
@@ -61,6 +63,8 @@ func TestMySQLPasswordIsNotSentInPlaintext(t *testing.T) {
 }
 
 // A server on another host that offered no TLS got a login, unless the URL forbade that.
+//
+//keelson:ci
 func TestMySQLOnAnotherHostNeedsTLS(t *testing.T) {
 	t.Parallel()
 	const anotherHost = "127.1" // the resolver takes it for loopback, but Keelson resolves no names

@@ -35,6 +35,8 @@ func TestMySQLDroppedConnectionIsReplaced(t *testing.T) {
 }
 
 // The server committed the batch of a client that had gone, without moving the head. No append succeeded afterwards.
+//
+//keelson:ci
 func TestMySQLAppendOutlivesItsConnection(t *testing.T) {
 	t.Parallel()
 	c := newClusterOn(t, harness.MySQL, 1)
@@ -124,6 +126,7 @@ func TestMySQLRefusalsNameTheSetting(t *testing.T) {
 	expect(url, "import it with `keelson migrate`")
 }
 
+//keelson:ci
 func TestMySQLOverTLS(t *testing.T) {
 	t.Parallel()
 	files, others := harness.MustValue(harness.NewTLS(t.TempDir()))(t), harness.MustValue(harness.NewTLS(t.TempDir()))(t)

@@ -154,6 +154,8 @@ func TestPausedPastTheCut(t *testing.T) {
 
 // TestAnOlderStateIsFollowed takes the database back in time under live instances: by its files, as a
 // failover does that lost the last commits, and by a dump of the schema.
+//
+//keelson:ci
 func TestAnOlderStateIsFollowed(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)

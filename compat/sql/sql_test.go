@@ -21,6 +21,8 @@ var roundsFlag = flag.Int("rounds", 0, "rounds of each kind of fault (default 10
 func TestMain(m *testing.M) { harness.MainWithMounts(m) }
 
 // TestEveryoneSeesAWriteAtOnce writes through each instance and reads through all others.
+//
+//keelson:ci
 func TestEveryoneSeesAWriteAtOnce(t *testing.T) {
 	c := newCluster(t, 2)
 	for _, size := range []int{2, 5} {
@@ -55,6 +57,8 @@ func percentile(sorted []time.Duration, percent int) time.Duration {
 
 // TestWatchesHearOfOthersWrites measures how long after a write was acknowledged by one instance the
 // watch of another delivers it, with NOTIFY and by polling.
+//
+//keelson:ci
 func TestWatchesHearOfOthersWrites(t *testing.T) {
 	for _, listen := range []bool{true, false} {
 		t.Run(fmt.Sprintf("listen=%t", listen), func(t *testing.T) {

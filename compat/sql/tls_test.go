@@ -12,6 +12,8 @@ import (
 )
 
 // TestTLSToTheDatabase gives the files by flags: the server is verified, and the client too.
+//
+//keelson:ci
 func TestTLSToTheDatabase(t *testing.T) {
 	t.Parallel()
 	files, err := harness.NewTLS(t.TempDir())

@@ -7,9 +7,11 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 from pathlib import Path
@@ -17,8 +19,8 @@ from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "runner"))
-counts, lint_cache, main, modules, sanitizers, suites = map(
-    importlib.import_module, ("counts", "lint_cache", "main", "modules", "sanitizers", "suites"))
+counts, lint_cache, main, modules, run, sanitizers, suites = map(
+    importlib.import_module, ("counts", "lint_cache", "main", "modules", "run", "sanitizers", "suites"))
 
 
 def go_events(*events):
@@ -32,7 +34,7 @@ class InFolder(unittest.TestCase):
 
 class Failures(InFolder):
     def repeats(self, suite, result):
-        return [main.repeat_command("test", suites.BY_NAME[suite], failure) for failure in result.failures]
+        return [run.repeat_command("test", suites.BY_NAME[suite], failure) for failure in result.failures]
 
     def junit(self, output, status="fail"):
         report = self.folder / "junit.xml"
@@ -80,27 +82,27 @@ class Failures(InFolder):
 
 
 class Tiers(unittest.TestCase):
-    def test_all_has_every_regular_suite_in_any_order(self):
-        plain, first, second = ([suite.title for suite in suites.regular(order)] for order in ("", "a", "b"))
-        self.assertEqual({suite.name for suite in suites.SUITES if not suite.prove_only},
-                         {title.split()[0] for title in plain})
-        self.assertEqual(sorted(plain), sorted(first))
-        self.assertNotEqual(first, second)
-        self.assertEqual(first, [suite.title for suite in suites.regular("a")])
-        fixed = [suite.title for suite in suites.ESSENTIAL] + ["lint", "asan", "tsan"]
-        self.assertEqual(fixed, first[:len(fixed)])
+    def test_all_has_every_regular_suite_once_and_whole(self):
+        self.assertEqual([suite for suite in suites.SUITES if not suite.prove_only], main.parse("test", ["all"])[1])
 
-    def test_ci_starts_with_the_required_suites(self):
-        self.assertEqual(suites.REQUIRED, suites.CI[:len(suites.REQUIRED)])
-        self.assertLessEqual({"released", "sql", "migrate", "access", "soak"}, {suite.name for suite in suites.REQUIRED})
-        sanitized = [suite.targets for suite in suites.REQUIRED if suite.preset != "release"]
+    def test_ci_has_the_core_of_the_product(self):
+        self.assertLessEqual({"unit", "sim", "conformance", "cluster", "encryption", "backup", "kube", "released", "sql",
+                              "migrate", "access", "soak", "lint"}, {suite.name for suite in suites.ci()})
+        sanitized = [suite.targets for suite in suites.ci() if suite.preset != "release"]
         self.assertEqual([("backends_threads_test",)], sanitized, "a second whole build would not fit")
+
+    def test_every_mark_for_ci_takes_effect(self):
+        marks = sum(path.read_text().count("keelson:ci") for path in (ROOT / "compat").rglob("*_test.go"))
+        chosen = [suite for suite in suites.ci() if not suite.in_ci]
+        self.assertEqual(marks, sum(len(suite.selections[0].short.split("|")) for suite in chosen))
+        for suite in chosen:
+            self.assertLessEqual(set(suite.tools), set(suites.BY_NAME[suite.name].tools), suite.name)
 
     def test_the_first_tier_needs_no_tool_and_no_database_and_is_in_ci(self) -> None:
         _, chosen = main.parse("test", [])
         self.assertEqual([], [tool for suite in chosen for tool in suite.tools])
         self.assertNotIn("postgresql", [package for suite in chosen for package in main.steps.packages_of(suite)])
-        self.assertLessEqual({suite.name for suite in chosen}, {suite.name for suite in suites.REQUIRED})
+        self.assertLessEqual({suite.name for suite in chosen}, {suite.name for suite in suites.ci()})
 
     def test_proving_the_archive_repeats_the_black_box_suites_in_the_sandbox(self) -> None:
         _, (own, *others) = main.parse("prove", ["archive"])
@@ -108,7 +110,7 @@ class Tiers(unittest.TestCase):
         self.assertLessEqual({"conformance", "cluster", "backup", "sql", "memory", "soak"}, {suite.name for suite in others})
         self.assertTrue(all(suite.sandbox for suite in others))
         failure = counts.failure("TestA", "", "TestA").failures[0]
-        self.assertEqual("./dev test conformance --sandbox --run TestA", main.repeat_command("prove", others[0], failure))
+        self.assertEqual("./dev test conformance --sandbox --run TestA", run.repeat_command("prove", others[0], failure))
 
     def test_a_suite_that_would_ignore_the_sandbox_or_the_coverage_is_refused(self) -> None:
         for mode, arguments in (("test", ["unit", "--sandbox"]), ("prove", ["kill", "--sandbox"]), ("coverage", ["asan"])):
@@ -116,7 +118,7 @@ class Tiers(unittest.TestCase):
                 main.parse(mode, arguments)
 
     def test_the_named_go_tests_exist(self):
-        for suite in suites.SUITES + suites.CI + suites.FIRST_TIER:
+        for suite in suites.SUITES + suites.FIRST_TIER:
             for selection in suite.selections:
                 source = "".join(path.read_text() for path in (ROOT / "compat" / selection.package).glob("*_test.go"))
                 if selection.short.startswith("-run=^Test("):
@@ -176,46 +178,63 @@ class HostedSuites(InFolder):
             self.assertEqual({"TestAB", "FuzzC"}, self.selected("access", set(tests.values())))
 
 
-class TimeLimit(unittest.TestCase):
-    def run_scripts(self, limit, **scripts):
-        chosen = [suites.Suite(name, seconds, kind="script", targets=(), command=("sh", "-c", script))
-                  for name, (seconds, script) in scripts.items()]
-        with contextlib.redirect_stdout(io.StringIO()) as output:
-            status = main.Run("test", chosen, "", time.monotonic() + limit).run()
+class SideBySide(unittest.TestCase):
+    def run_suites(self, mode, chosen, run_suite):
+        with mock.patch.object(run.kinds, "run", run_suite), contextlib.redirect_stdout(io.StringIO()) as output:
+            status = run.Run(mode, chosen, "").run()
         return status, output.getvalue().splitlines()
 
-    def test_a_suite_that_does_not_fit_is_named_and_skipped(self):
-        status, lines = self.run_scripts(600, long=(9000, "false"), short=(1, "true"))
-        self.assertEqual((0, "1 passed, 0 failed, 1 skipped"), (status, lines[-1]))
-        self.assertTrue(lines[-2].endswith(": long"))
+    def test_three_waiting_suites_run_at_once(self):
+        together = threading.Barrier(run.SIDE_BY_SIDE, timeout=60)
 
-    def test_a_suite_that_overruns_is_stopped(self):
-        status, lines = self.run_scripts(0.5, slow=(0, "sleep 600"))
-        self.assertEqual((1, "0 passed, 0 failed, 1 skipped"), (status, lines[-1]), "a run without a test fails")
+        def meet(*_):
+            together.wait()
+            return counts.Result(passed=1)
 
-    def test_a_suite_that_hangs_fails(self):
-        with mock.patch.object(main, "HANG_MARGIN_SECONDS", 0.1):
-            status, lines = self.run_scripts(600, stuck=(0, "sleep 600"))
-        self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), (status, lines[-1]))
+        status, lines = self.run_suites("test", [suites.Suite(name, targets=()) for name in "abcdef"], meet)
+        self.assertEqual((0, "6 passed, 0 failed, 0 skipped"), (status, lines[-1]))
+
+    def overlaps(self, mode):
+        """The names of the suites that ran beside another. Only c measures."""
+        running, found = set(), set()
+
+        def note(suite, _):
+            running.add(suite.name)
+            time.sleep(0.1)
+            if len(running) > 1:
+                found.update(running.copy())
+            running.remove(suite.name)
+            return counts.Result(passed=1)
+
+        self.run_suites(mode, [suites.Suite(name, targets=(), measures=name == "c") for name in "abcde"], note)
+        return found
+
+    def test_a_suite_that_measures_and_every_long_form_run_alone(self):
+        self.assertNotIn("c", self.overlaps("test"))
+        self.assertEqual(set(), self.overlaps("prove"))
 
     def test_a_failed_helper_program_fails_only_its_suite(self):
-        outcomes = [subprocess.CalledProcessError(1, "make_seeds"), counts.Result(passed=1)]
-        with mock.patch.object(main.kinds, "run", side_effect=outcomes):
-            status, lines = self.run_scripts(600, broken=(1, "true"), later=(1, "true"))
+        outcomes = mock.Mock(side_effect=[subprocess.CalledProcessError(1, "make_seeds"), counts.Result(passed=1)])
+        status, lines = self.run_suites("test", [suites.Suite(name, targets=()) for name in "ab"], outcomes)
         self.assertEqual((1, "1 passed, 1 failed, 0 skipped"), (status, lines[-1]))
         self.assertIn("make_seeds", "\n".join(lines))
 
-    def test_a_stopped_suite_keeps_its_failures(self):
-        go = counts.of_go_json(go_events(("output", "TestA", "wrong\n"), ("fail", "TestA"), ("run", "TestB")), None)
-        ctest = counts.of_stopped_ctest("1/3 Test  #2: a_test ......***Failed    0.01 sec\n"
-                                        "2/3 Test #13: b_test ......   Passed    0.01 sec\n")
-        self.assertEqual([(True, 1, "^TestA$"), (True, 1, "a_test")],
-                         [(result.stopped, result.failed, result.failures[0].test) for result in (go, ctest)])
+    def test_a_skipped_test_fails_the_run(self):
+        status, lines = self.run_suites("test", [suites.Suite("a", targets=())], lambda *_: counts.Result(passed=1, skipped=1))
+        self.assertEqual((1, "1 passed, 0 failed, 1 skipped"), (status, lines[-1]))
 
-    def test_a_required_suite_runs_after_the_limit(self):
-        with mock.patch.object(suites, "REQUIRED", mock.MagicMock(__contains__=lambda *_: True)):
-            status, lines = self.run_scripts(0, needed=(9000, "false"))
-        self.assertEqual((1, "0 passed, 1 failed, 0 skipped"), (status, lines[-1]))
+    def test_an_interrupt_ends_the_running_commands(self):
+        def interrupt(*_):
+            time.sleep(0.5)
+            os.kill(os.getpid(), signal.SIGINT)
+            return counts.Result(failed=run.steps.execute(["sleep", "120"])[0])
+
+        started = time.monotonic()
+        self.addCleanup(run.steps._interrupted.clear)
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        with self.assertRaises(KeyboardInterrupt):
+            self.run_suites("test", [suites.Suite("a", targets=())], interrupt)
+        self.assertLess(time.monotonic() - started, 100)
 
 
 class Scripts(InFolder):

@@ -22,14 +22,12 @@ class Result:
     failed: int = 0
     skipped: int = 0
     failures: list[Failure] = field(default_factory=list)
-    stopped: bool = False  # at its deadline; the rest is what it had found until then
 
     def add(self, other: "Result") -> None:
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped
         self.failures += other.failures
-        self.stopped |= other.stopped
 
     def line(self) -> str:
         return f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped"
@@ -74,14 +72,7 @@ def of_junit(path: Path) -> Result:
     return result
 
 
-def of_stopped_ctest(output: str) -> Result:
-    """The programs that had failed when ctest was stopped, before it could write its report."""
-    failures = [Failure(program, line, program)
-                for line, program in re.findall(r"(Test +#\d+: (\S+) \.*\*\*\*.*)", output)]
-    return Result(failed=len(failures), failures=failures, stopped=True)
-
-
-def of_go_json(lines: Iterable[str], status: int | None, depth: int = 0) -> Result:
+def of_go_json(lines: Iterable[str], status: int, depth: int = 0) -> Result:
     """Cases of `go test -json`: every test and subtest without children counts once.
 
     With a pattern that chooses subtests `depth` levels down, a parent that passes without any does not count.
@@ -103,7 +94,7 @@ def of_go_json(lines: Iterable[str], status: int | None, depth: int = 0) -> Resu
     parents = {test[:slash.start()] for test in verdicts for slash in re.finditer("/", test)}
     leaves = [verdict for test, verdict in verdicts.items()
               if test not in parents and (verdict != "pass" or test.count("/") >= depth)]
-    result = Result(leaves.count("pass"), leaves.count("fail"), leaves.count("skip"), stopped=status is None)
+    result = Result(leaves.count("pass"), leaves.count("fail"), leaves.count("skip"))
     # A subtest may depend on its siblings, so the whole top-level test is repeated.
     failed = dict[str, str]()
     for test, output in outputs.items():

@@ -3,7 +3,6 @@
 import os
 import shutil
 import subprocess
-import time
 from pathlib import Path
 
 import counts
@@ -27,11 +26,8 @@ PARSERS = (
     "shim/transport/http2/h2_request.cc",
     "shim/transport/http2/h2_session.cc",
     "shim/transport/http2/hpack_decoder.cc",
-    "shim/transport/client/http1_answer.cc",
-    "shim/transport/http1/http1_body.cc",
     "shim/transport/http1/http1_parser.cc",
     "shim/transport/http1/http1_session.cc",
-    "shim/transport/http1/http1_syntax.cc",
     "shim/transport/http2/huffman.cc",
     "shim/transport/grpc/inflate.cc",
     "shim/transport/http2/request_head.cc",
@@ -50,7 +46,9 @@ PARSERS = (
     "api/kubernetes/objects/kube_schema.cc",
     "api/kubernetes/objects/node_ports.cc",
     "shim/console/host_check.cc",
+    "api/kubernetes/objects/protobuf_walk.cc",
     "shim/console/kube_protobuf.cc",
+    "shim/console/line_diff.cc",
     "shim/console/value_text.cc",
     "shim/console/yaml_writer.cc",
     # Requests, and commands in the log.
@@ -124,18 +122,17 @@ def _run_target(target: Path, seconds: int) -> "subprocess.CompletedProcess[str]
                           cwd=target.parent, check=False, capture_output=True, text=True, errors="replace")
 
 
-def run(prove: bool, only: str, deadline: float | None) -> counts.Result:
+def run(prove: bool, only: str) -> counts.Result:
     """Runs all targets of the fuzz preset, or the one that a non-empty `only` names."""
     total = counts.Result()
     shutil.rmtree(FUZZ / "seeds", ignore_errors=True)
     subprocess.run([str(FUZZ / "tests" / "fuzz" / "make_seeds"), str(FUZZ / "seeds")], check=True)
     for target in _targets(FUZZ):
-        total.stopped = deadline is not None and time.monotonic() > deadline
-        if only in ("", target.name) and not total.stopped:
+        if only in ("", target.name):
             done = _run_target(target, LONG_SECONDS if prove else SHORT_SECONDS)
             total.add(counts.failure(target.name, done.stderr, target.name) if done.returncode
                       else counts.Result(passed=1))
-    if prove and not only and not total.failed and not total.stopped:
+    if prove and not only and not total.failed:
         total.add(measure())
     return total
 

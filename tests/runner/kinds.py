@@ -26,9 +26,7 @@ def go_environment(preset: str) -> dict[str, str]:
 
 
 def steps_of(suite: Suite, prove: bool) -> list[steps.Step]:
-    # The server is a step of its own, so that the estimates count it once.
-    server = ["keelson"] if suite.preset == "release" and {"installed", "all_tests"} & set(suite.targets) else []
-    builds = [steps.compile_targets(suite.preset, targets) for targets in (server, suite.targets) if targets]
+    builds = [steps.compile_targets(suite.preset, suite.targets)] if suite.targets else []
     if suite.kind == "arm64":
         builds.append(steps.compile_targets("arm64", ("installed", *ARM64_PROGRAMS)))
     if suite.archive:
@@ -45,7 +43,6 @@ class Request:
 
     prove: bool = False
     only: str = ""  # the value of --run
-    deadline: float | None = None  # as in steps.execute()
 
 
 def _run_ctest(suite: Suite, request: Request, env: dict[str, str]) -> counts.Result:
@@ -53,13 +50,11 @@ def _run_ctest(suite: Suite, request: Request, env: dict[str, str]) -> counts.Re
     report = folder / "junit.xml"
     report.unlink(missing_ok=True)
     program, _, cases = request.only.partition("/")
-    status, output = steps.execute(
+    _, output = steps.execute(
         ["ctest", "--test-dir", str(folder), "-j", str(len(os.sched_getaffinity(0))), *suite.command,
          *(("-R", f"^{program}$") if program else ()), "--output-junit", str(report),
          "--test-output-size-passed", "4000000", "--test-output-size-failed", "4000000"],
-        request.deadline, env | ({"GTEST_FILTER": cases} if cases else {}), capture=True)
-    if status is None:
-        return counts.of_stopped_ctest(output)
+        env | ({"GTEST_FILTER": cases} if cases else {}), capture=True)
     return counts.of_junit(report) if report.exists() else counts.failure("ctest", output)
 
 
@@ -78,10 +73,10 @@ def _run_go_package(suite: Suite, selection: Selection, request: Request, env: d
     cold = {"KEELSON_COLD_VALUES": "1"} if selection.cold_values else {}
     emulated = {"KEELSON_BIN": str(ROOT / "tests/runner/keelson_arm64")} if selection.arm64 else {}
     sandboxed = {"KEELSON_BIN": str(ROOT / "build/sandbox/keelson")} if suite.sandbox else {}
-    status, output = steps.execute(command, request.deadline, env | go_environment(suite.preset) | cold | emulated | sandboxed,
+    status, output = steps.execute(command, env | go_environment(suite.preset) | cold | emulated | sandboxed,
                                    capture=True)
     result = counts.of_go_json(output.splitlines(), status, pattern.count("/"))
-    if result.passed or result.failed or result.stopped:
+    if result.passed or result.failed:
         return result
     return counts.failure(selection.package, "no test matches", request.only)
 
@@ -93,7 +88,7 @@ def _run_go(suite: Suite, request: Request, env: dict[str, str]) -> counts.Resul
     package, _, tests = request.only.partition("/")
     for selection in suite.go_packages:
         name = selection.package.partition("/")[0]
-        if package in ("", name) and not total.stopped:
+        if package in ("", name):
             result = _run_go_package(suite, selection, replace(request, only=tests), env)
             result.failures = [replace(failure, name=f"{name} {failure.name}", test=f"{name}/{failure.test}")
                                for failure in result.failures]
@@ -107,22 +102,22 @@ def _run_arm64(suite: Suite, request: Request, env: dict[str, str]) -> counts.Re
     total = counts.Result()
     if only_programs or not request.only:
         total.add(_run_ctest(replace(suite, preset="arm64"), request, env))
-    if not only_programs and not total.stopped:
+    if not only_programs:
         total.add(_run_go(suite, request, env))
     return total
 
 
 def _run_script(suite: Suite, request: Request) -> counts.Result:
-    status, _ = steps.execute([*suite.command, *request.only.split()], request.deadline)
+    status, _ = steps.execute([*suite.command, *request.only.split()])
     if status:
         return counts.failure(suite.command[0], f"exit status {status}; its output is above", request.only)
-    return counts.Result(passed=int(status == 0), stopped=status is None)
+    return counts.Result(passed=1)
 
 
 def run(suite: Suite, request: Request) -> counts.Result:
-    """Runs a suite whose steps are done. The linters have no deadline, since their step has done their work."""
+    """Runs a suite whose steps are done."""
     if suite.kind == "fuzz":
-        return fuzz.run(request.prove, request.only, request.deadline)
+        return fuzz.run(request.prove, request.only)
     if suite.kind == "lint":
         return lint.run(request.only)
     if suite.kind == "script":

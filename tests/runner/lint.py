@@ -16,8 +16,8 @@ from steps import ROOT
 FOLDER = ROOT / "build" / "lint"
 GO = ". compat/tools/go-env && cd compat && "
 GO_MODULES = ("compat", "compat/examples/controller")
-FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py", 720)
-MOST_IN_A_UNIT = 24  # sources that clang-tidy reads at once; more need memory and are shared out worse
+FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py")
+MOST_IN_A_UNIT = 48  # sources that clang-tidy reads at once; more need memory and are shared out worse
 
 
 def _run(command: str) -> str:
@@ -39,48 +39,38 @@ def _clang_format() -> str:
     return _run("tests/runner/tool clang-format --dry-run --Werror " + " ".join(_files("*.h", "*.cc")))
 
 
-def _read_unit(units: merged.Units, members: list[str], tool: Callable[[str], list[str]]) -> set[str]:
-    """What a tool finds in these sources; in halves where they do not compile as one unit."""
-    unit = units.write(members)
-    done = subprocess.run(tool(str(unit)), cwd=ROOT, check=False, capture_output=True, text=True, errors="replace")
+def _clang_tidy_command(unit: str, flags: list[str]) -> list[str]:
+    # GCC does not know the attributes of api/base/mutex.h.
+    return ["clang-tidy-19", "--quiet", unit, "--", "-Wthread-safety", *flags]
+
+
+def _read_unit(units: merged.Units, members: list[str]) -> set[str]:
+    """What clang-tidy finds in these sources; in halves where they do not compile as one unit."""
+    command = _clang_tidy_command(str(units.write(members)), units.flags)
+    done = subprocess.run(command, cwd=ROOT, check=False, capture_output=True, text=True, errors="replace")
     output = done.stdout + done.stderr
-    if re.search(r"\[clang-diagnostic-error|^\S+: (?:fatal )?error: [^[]*$", output, re.MULTILINE) and len(members) > 1:
+    if "[clang-diagnostic-error" in output and len(members) > 1:
         half = len(members) // 2
-        return _read_unit(units, members[:half], tool) | _read_unit(units, members[half:], tool)
+        return _read_unit(units, members[:half]) | _read_unit(units, members[half:])
     found = re.findall(r"^\S+:\d+:\d+: (?:error|warning): .*", output, re.MULTILINE)
     if done.returncode != 0 and not found:
-        found = [f"{' '.join(members)}: {tool('')[0]} ended with {done.returncode}\n{output}"]
+        found = [f"{' '.join(members)}: clang-tidy ended with {done.returncode}\n{output}"]
     return {line.replace(f"{ROOT}/", "") for line in found}
 
 
-def _read_sources(which: Callable[[str], bool], tool: Callable[[str, list[str]], list[str]]) -> str:
-    """What a tool, told a unit and its flags, finds in the sources chosen and the headers they include."""
+def _clang_tidy() -> str:
+    """Of all sources, tests included, and the headers that they include."""
     units = merged.Units(ROOT, ROOT / "build" / "release", FOLDER / "units")
-    groups = units.groups([name for name in units.sources if which(name)], MOST_IN_A_UNIT)
 
     def check(members: list[str]) -> set[str]:
-        stamp = lint_cache.stamp(members, tool("", units.flags))
-        found = set[str]() if stamp.exists() else _read_unit(units, members, lambda unit: tool(unit, units.flags))
+        stamp = lint_cache.stamp(members, _clang_tidy_command("", units.flags))
+        found = set[str]() if stamp.exists() else _read_unit(units, members)
         if not found:
             stamp.touch()
         return found
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        return "\n".join(sorted(set[str]().union(*pool.map(check, groups))))
-
-
-def _clang_tidy() -> str:
-    """Of all sources, tests included."""
-    return _read_sources(lambda name: True,
-                         lambda unit, flags: ["clang-tidy-19", "--quiet", unit, "--", *flags])
-
-
-def _thread_rules() -> str:
-    """Of the folders that write them as types: GCC does not know these attributes."""
-    folders = {str(Path(name).parent) for name in _files("*.h") if '"api/base/mutex.h"' in (ROOT / name).read_text()}
-    return _read_sources(lambda name: str(Path(name).parent) in folders,
-                         lambda unit, flags: ["clang++-19", "-fsyntax-only", "-Wthread-safety", *flags, unit,
-                                              "-Wno-deprecated-declarations"])
+        return "\n".join(sorted(set[str]().union(*pool.map(check, units.groups(units.sources, MOST_IN_A_UNIT)))))
 
 
 def _gofmt() -> str:
@@ -104,7 +94,6 @@ LINTERS: dict[str, Callable[[], str]] = {
     "mypy": lambda: _run("mypy --strict --cache-dir build/lint/mypy tests/runner deploy/archive"),
     "shellcheck": _shellcheck,
     "clang-format": _clang_format,
-    "thread rules": _thread_rules,
     "gofmt": _gofmt,
     "go vet": lambda: _in_go_modules("go vet ./... 2>&1"),
     "staticcheck": lambda: _in_go_modules('"$KEELSON_ROOT/compat/bin/staticcheck" ./...'),
@@ -123,5 +112,5 @@ def run(only: str) -> counts.Result:
 
 
 if __name__ == "__main__":  # FILL_CACHES: run() then repeats only the checks that found something
-    for cached in ("go vet", "staticcheck", "thread rules", "clang-tidy"):
+    for cached in ("go vet", "staticcheck", "clang-tidy"):
         LINTERS[cached]()

@@ -23,7 +23,7 @@ def _module(folder: Path) -> Suite | None:
     programs = re.findall(r"^keelson_test\(\s*(\w+)", declarations, re.MULTILINE)
     if not programs and "add_test(" not in declarations:
         return None
-    return replace(suites.BY_NAME["unit"], name=str(folder), seconds=10 * len(programs), command=("-L", f"^{folder}(/|$)"),
+    return replace(suites.BY_NAME["unit"], name=str(folder), command=("-L", f"^{folder}(/|$)"),
                    targets=tuple(programs) or ("api_proto_headers",))  # building anything configures ctest
 
 

@@ -1,13 +1,15 @@
-"""Shows what runs, and estimates the time that is left."""
+"""Shows what runs."""
 
+import contextlib
 import threading
 import time
+from collections.abc import Iterator
 
 INTERVAL_SECONDS = 30
 
 
 def say(text: str) -> None:
-    print(text, flush=True)
+    print(text + "\n", end="", flush=True)  # in one write, since several threads call it
 
 
 def _duration(seconds: float) -> str:
@@ -15,41 +17,24 @@ def _duration(seconds: float) -> str:
 
 
 class Progress:
-    """Prints a line when an activity begins, and from its own thread while that lasts.
+    """Prints a line when an activity begins, and from its own thread while any lasts. Thread-safe."""
 
-    Estimates are in seconds on two cores. They are scaled by how the finished suites compared with theirs.
-    """
-
-    def __init__(self, estimates: bool) -> None:
-        self._estimates = estimates
-        self._expected = self._measured = 300.0  # so that one short suite does not decide the scale
-        self._activity = ("", time.monotonic(), 0.0, 0.0)
+    def __init__(self) -> None:
+        self._started = dict[str, float]()
         threading.Thread(target=self._repeat, daemon=True).start()
 
-    def scaled(self, seconds: float) -> float:
-        return seconds * self._measured / self._expected
-
-    def compare(self, expected: float, measured: float) -> None:
-        self._expected += expected
-        self._measured += measured
-
-    def begin(self, title: str, seconds: float, later_seconds: float) -> None:
-        self._activity = (title, time.monotonic(), seconds, later_seconds)
-        say(title + self._left())
-
-    def end(self) -> None:
-        self._activity = ("", *self._activity[1:])
-
-    def _left(self) -> str:
-        if not self._estimates:
-            return ""
-        _, started, seconds, later = self._activity
-        left = max(self.scaled(seconds) - (time.monotonic() - started), 0) + self.scaled(later)
-        return f"; about {_duration(left)} left in all" if left >= 1 else "; taking longer than estimated"
+    @contextlib.contextmanager
+    def activity(self, title: str) -> Iterator[None]:
+        self._started[title] = time.monotonic()
+        say(title)
+        try:
+            yield
+        finally:
+            self._started.pop(title, None)
 
     def _repeat(self) -> None:
         while True:
             time.sleep(INTERVAL_SECONDS)
-            title, started, _, _ = self._activity
-            if title:
-                say(f"{title} for {_duration(time.monotonic() - started)}{self._left()}")
+            now = time.monotonic()
+            if lines := [f"{title} for {_duration(now - started)}" for title, started in self._started.copy().items()]:
+                say("; ".join(lines))

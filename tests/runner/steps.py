@@ -4,14 +4,12 @@ Most suites spend their time waiting for servers, so the steps of later suites r
 """
 
 import contextlib
-import hashlib
 import json
 import os
 import signal
 import subprocess
 import tempfile
 import threading
-import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,33 +25,11 @@ GO_PACKAGES = ("golang-go",)
 DATABASE_PACKAGES = ("postgresql", "mariadb-server")
 CLANG_PACKAGES = ("clang-19", "libclang-rt-19-dev", "llvm-19")
 
-# Seconds on two cores with empty caches, after the steps that usually come earlier.
-TOOL_SECONDS = {"etcd": 60, "kube-apiserver": 290, "kube-controller-manager": 180, "kine": 130, "kubeadm": 90, "helm": 120}
-TARGET_SECONDS = {("release", "keelson"): 345, ("release", "all_tests"): 270, ("asan", "all_tests"): 720,
-                  ("tsan", "all_tests"): 540, ("tsan", "backends_contract_test"): 240,
-                  ("fuzz", "fuzz_all"): 120, ("arm64", "installed"): 400}
-OTHER_SECONDS = 30
-CACHED_SHARE = 0.1
-
 
 @dataclass(frozen=True)
 class Step:
     title: str
     command: str  # for bash; it must keep its finished work when it is interrupted and run again
-    uncached_seconds: int = OTHER_SECONDS
-
-    @property
-    def _stamp(self) -> Path:
-        return CACHE / "steps" / hashlib.sha256(self.command.encode()).hexdigest()
-
-    def seconds(self) -> float:
-        """An estimate. A step that has run on this machine finds most of its results in ccache or Go's cache."""
-        return self.uncached_seconds * (CACHED_SHARE if self._stamp.exists() else 1)
-
-    def note_success(self) -> None:
-        with contextlib.suppress(OSError):  # only the estimates depend on it
-            self._stamp.parent.mkdir(parents=True, exist_ok=True)
-            self._stamp.touch()
 
 
 class StepError(Exception):
@@ -70,17 +46,16 @@ def compile_targets(preset: str, targets: Iterable[str]) -> Step:
     names = list(targets)
     tests = "" if preset in ("fuzz", "coverage") else "--tests "
     return Step(f"compiling {', '.join(names) or 'everything'} ({preset})",
-                f"cmake/build {tests}{preset} {' '.join(names)}",
-                sum(TARGET_SECONDS.get((preset, name), OTHER_SECONDS) for name in names))
+                f"cmake/build {tests}{preset} {' '.join(names)}")
 
 
 def build_tool(name: str) -> Step:
-    return Step(f"building {name}", f"compat/tools/build {name}", TOOL_SECONDS.get(name, OTHER_SECONDS))
+    return Step(f"building {name}", f"compat/tools/build {name}")
 
 
 def build_archive(preset: str) -> Step:
     architecture = "arm64" if preset == "arm64" else "$(dpkg --print-architecture)"
-    return Step(f"building the archive ({preset})", f"deploy/archive/build --tests {architecture} {preset}", 120)
+    return Step(f"building the archive ({preset})", f"deploy/archive/build --tests {architecture} {preset}")
 
 
 PREPARE_SANDBOX = Step("preparing the sandbox", "cmake/build --tests release unit_sandbox && tests/sandbox/prepare")
@@ -100,36 +75,47 @@ def packages_of(suite: Suite) -> tuple[str, ...]:
             *(CLANG_PACKAGES if suite.preset != "release" else ()), *suite.packages)
 
 
-def execute(command: list[str], deadline: float | None = None, env: dict[str, str] | None = None,
-            capture: bool = False) -> tuple[int | None, str]:
-    """A command's exit status, or None if it was stopped at the deadline, and with `capture` its output so far.
+_running_groups = set[int]()
+_interrupted = threading.Event()
 
-    The deadline is a value of time.monotonic(). It and an exception, such as Ctrl-C, also end the command's children.
-    """
+
+def _end_group(group: int) -> None:
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(group, signal.SIGTERM)
+
+
+def execute(command: list[str], env: dict[str, str] | None = None, capture: bool = False) -> tuple[int, str]:
+    """A command's exit status, and with `capture` its output. An exception, such as Ctrl-C, ends it and its children."""
     with tempfile.TemporaryFile("w+", errors="replace") as output:
         target = output if capture else None
         with subprocess.Popen(command, cwd=ROOT, env=env, process_group=0, stdin=subprocess.DEVNULL, stdout=target,
                               stderr=target) as job:
-            status = None
+            _running_groups.add(job.pid)
             try:
-                with contextlib.suppress(subprocess.TimeoutExpired):
-                    status = job.wait(None if deadline is None else deadline - time.monotonic())
+                if _interrupted.is_set():
+                    _end_group(job.pid)
+                status = job.wait()
+            except BaseException:
+                _end_group(job.pid)
+                raise
             finally:
-                if status is None:
-                    with contextlib.suppress(ProcessLookupError):
-                        os.killpg(job.pid, signal.SIGTERM)
+                _running_groups.discard(job.pid)
         output.seek(0)
         return status, output.read()
 
 
-def run(step: Step, deadline: float | None = None) -> bool:
-    """Runs a step in the foreground; false if it was stopped at the deadline."""
-    status, _ = execute(["bash", "-c", step.command], deadline)
+def end_all_commands() -> None:
+    """Ends what other threads execute, now or later, since only the main thread learns of Ctrl-C."""
+    _interrupted.set()
+    for group in _running_groups.copy():
+        _end_group(group)
+
+
+def run(step: Step) -> None:
+    """Runs a step in the foreground."""
+    status, _ = execute(["bash", "-c", step.command])
     if status:
         raise StepError(f"{step.title} failed with status {status}")
-    if status == 0:
-        step.note_success()
-    return status == 0
 
 
 class Background:
@@ -153,18 +139,17 @@ class Background:
             self._thread.join()
             self._thread = None
 
-    def require(self, step: Step, deadline: float | None) -> bool:
-        """Stops, and finishes a step in the foreground, since on a busy machine an idle job would starve. As run()."""
+    def require(self, step: Step) -> None:
+        """Stops, and finishes a step in the foreground, since on a busy machine an idle job would starve."""
         self.stop()
-        if step not in self.done and run(step, deadline):
+        if step not in self.done:
+            run(step)
             self.done.add(step)
-        return step in self.done
 
     def _run_all(self) -> None:
         # A step that fails here runs again in require(), where its output is shown.
         for step in self._steps:
             if step not in self.done and not self._stopping.is_set() and self._run_idle(step):
-                step.note_success()
                 self.done.add(step)
 
     def _run_idle(self, step: Step) -> bool:
@@ -177,5 +162,4 @@ class Background:
                     job.communicate(timeout=0.2)
                     return job.returncode == 0
                 if self._stopping.is_set():
-                    with contextlib.suppress(ProcessLookupError):
-                        os.killpg(job.pid, signal.SIGTERM)
+                    _end_group(job.pid)

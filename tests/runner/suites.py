@@ -1,6 +1,5 @@
-"""The suites of `./dev test` and `./dev prove`, and their tiers. docs/testing.md describes them."""
+"""The suites of `./dev test` and `./dev prove`. docs/testing.md describes them."""
 
-import random
 import re
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -8,6 +7,8 @@ from pathlib import Path
 COMPAT = Path(__file__).resolve().parents[2] / "compat"
 # Suites that are the files NAME_* in the Go package of another suite, which has all its other files.
 HOSTED_BY = {"auth": "access", "watchmem": "memory", "operations": "metrics"}
+# The line above a Go test that CI runs. It names the tools that this test needs.
+CI_MARK = re.compile(r"^//keelson:ci\b(.*)\nfunc Test(\w+)\(", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -24,7 +25,6 @@ class Selection:
 @dataclass(frozen=True)
 class Suite:
     name: str
-    seconds: int  # of the short form on two cores, without builds
     tools: tuple[str, ...] = ()  # what compat/tools/build must have built
     kind: str = "go"  # or "ctest", "fuzz", "lint", "script", "arm64"
     packages: tuple[str, ...] = ()  # Debian's, besides those of its kind and preset
@@ -38,14 +38,19 @@ class Suite:
     parallel: int = 0  # most tests of a Go package at once; 0: one per core
     timeout: int = 1800  # seconds of a Go package in the short form
     archive: str = ""  # the preset whose release archive it needs
-    share: str = ""  # which of its tests run, if not all
+    in_ci: bool = False  # all of its short form; of other Go suites, CI runs the tests that have CI_MARK
+    measures: bool = False  # time or memory, or it keeps the processors busy: no other suite runs beside it
     databases: bool = True  # whether a Go suite starts PostgreSQL and MariaDB
     sandbox: bool = False  # its servers are the archive's, under the restrictions of the unit; it has only a short form
 
     @property
     def title(self) -> str:
-        notes = ", ".join(note for note in (self.share, "in the sandbox" if self.sandbox else "") if note)
-        return f"{self.name} ({notes})" if notes else self.name
+        return f"{self.name} (in the sandbox)" if self.sandbox else self.name
+
+    @property
+    def runs_alone(self) -> bool:
+        """The other suites mostly wait for their servers."""
+        return self.measures or self.kind != "go"
 
     @property
     def go_packages(self) -> tuple[Selection, ...]:
@@ -95,194 +100,137 @@ SANITIZED_SERVERS = (
 )
 
 SUITES = [
-    Suite("unit", 160, kind="ctest", targets=("all_tests",), command=("-E", "sim_test$")),
-    Suite("sim", 75, kind="ctest", targets=("sim_test", "backup_sim_test"), command=("-L", "^tests/sim$"),
-          prove={"KEELSON_SEEDS": "10000"}),
-    Suite("conformance", 150, ("etcd",), parallel=4,  # they mostly wait
+    Suite("unit", kind="ctest", targets=("all_tests",), command=("-E", "sim_test$"), in_ci=True),
+    Suite("sim", kind="ctest", targets=("sim_test", "backup_sim_test"), command=("-L", "^tests/sim$"),
+          prove={"KEELSON_SEEDS": "10000"}, in_ci=True),
+
+    # These run side by side. The long ones come first, so that none is left to run alone.
+    Suite("conformance", ("etcd",), parallel=4,  # they mostly wait
           targets=("installed", "hostile_server", "example_server", "grpc_server"),
           selections=(Selection("conformance/...", "-skip=^TestArchive$"),)),
-    Suite("cluster", 240, (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
-    Suite("encryption", 125, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=6),
-    Suite("backup", 180, ("etcd", "etcdutl"), packages=VENV, parallel=4),
-    Suite("undo", 200, ("etcd", "etcdctl", "kube-apiserver", "kube-controller-manager"), parallel=4),
-    Suite("kube", 115, ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",)),
-    Suite("lint", 60, ("staticcheck",), kind="lint", targets=("api_proto_headers",),
-          packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy")),
-    Suite("asan", 420, kind="ctest", preset="asan", targets=("all_tests",), prove={}),
-    Suite("tsan", 360, kind="ctest", preset="tsan", targets=("all_tests",), prove={}),
-    Suite("asan-servers", 150, ("etcd", "etcdutl"), packages=VENV, preset="asan", targets=("keelson", "keelson-lab"), parallel=3,
-          selections=SANITIZED_SERVERS),
-    Suite("tsan-servers", 200, ("etcd", "etcdutl"), packages=VENV, preset="tsan", targets=("keelson", "keelson-lab"), parallel=3,
-          selections=SANITIZED_SERVERS),
-    Suite("harness", 60, ("etcd",), packages=(*VENV, "pgbouncer")),
-    Suite("bench", 5, targets=("engine_bench", "raft_bench", "transport_bench", "watch_bench", "forgetful_server")),
-    Suite("differential", 40, ("etcd",)),
-    Suite("etcdctl", 135, ETCD_CLI, packages=("e2fsprogs",)),
-    Suite("metrics", 50, ("etcd",), parallel=4),
-    Suite("monitoring", 45, packages=("prometheus", "prometheus-alertmanager"), parallel=4),
-    Suite("interop", 35, targets=("interop_server",)),
-    Suite("kill", 15, ("etcd",)),
-    Suite("sql", 280, packages=("pgbouncer", "pgpool2"), parallel=4, targets=("installed", "backends_contract_test")),
-    Suite("failover", 330, ("kube-apiserver", "informer"), packages=VENV),
-    Suite("migrate", 130, (*ETCD_CLI, "kine", "kube-apiserver")),
-    Suite("adopt", 40, ("etcd", "etcd-3.6"), parallel=6),
-    Suite("auth", 30, ETCD_CLI, packages=("xz-utils",), parallel=4),
-    Suite("access", 70, ("etcd", "etcdctl"), parallel=4),
-    Suite("gateway", 35, ("etcd",), packages=VENV, parallel=4),
-    Suite("services", 10, ("etcd", "etcdctl", "grpcurl"), parallel=4),
-    Suite("flags", 45, ("etcd", "etcd-3.5", "etcd-3.6"), packages=("strace",), parallel=4),
-    Suite("operations", 15, ("etcd",), parallel=4),
-    Suite("peers", 20, ("etcd", "etcd-3.6"), targets=("raft_member",)),
-    Suite("s3", 25, packages=VENV, targets=("objects_s3_client",)),
-    Suite("isolation", 40, ("etcd",), parallel=4),
-    Suite("memory", 55),
-    Suite("watchmem", 10),
-    Suite("released", 70, packages=("xz-utils",)),
-    Suite("package", 110, ("etcd",), packages=PACKAGING, selections=(Selection("packaging/...", "-skip=^TestArm64$"),)),
-    Suite("archive", 110, ("etcd", "etcd-3.6", "etcdctl"), targets=(), archive="release", parallel=4,
-          packages=(*ARCHIVING, *VENV, "procps", "qemu-user", "strace", "systemd-container"),
-          selections=(Selection("archive/...", "-skip=^TestArm64$"), Selection("conformance", _only("Archive")))),
-    Suite("upstream", 45, (*ETCD_CLI, "etcd-common.test")),
-    Suite("localkube", 10, ("etcdutl",), packages=("procps",), targets=("installed", "keelson-lab")),
-    Suite("nodes", 2400, (*ETCD_CLI, "kine", "kubeadm", "helm"), packages=PACKAGING, parallel=2, timeout=7200, prove_only=True),
-    Suite("scale", 60, (*ETCD_CLI, "kube-apiserver"), parallel=3),
-    Suite("cold", 70, (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
+    Suite("sql", packages=("pgbouncer", "pgpool2"), parallel=4, targets=("installed", "backends_contract_test")),
+    Suite("cluster", (*ETCD_CLI, "etcd-3.5", "etcd-3.6", "kube-apiserver", "informer"), parallel=6),
+    Suite("backup", ("etcd", "etcdutl"), packages=VENV, parallel=4),
+    Suite("encryption", (*ETCD_CLI, "kine", "kube-apiserver"), parallel=6),
+    Suite("migrate", (*ETCD_CLI, "kine", "kube-apiserver")),
+    Suite("access", ("etcd", "etcdctl"), parallel=4),
+    Suite("released", packages=("xz-utils",)),
+    Suite("kube", ("etcd", "kube-apiserver"), parallel=4, prove_tools=("kube-apiserver-1.36",)),
+    Suite("failover", ("kube-apiserver", "informer"), packages=VENV),
+    Suite("undo", ("etcd", "etcdctl", "kube-apiserver", "kube-controller-manager"), parallel=4),
+    Suite("diagnostics", ("etcd", "kube-apiserver"), parallel=4),
+    Suite("cold", (*ETCD_CLI, "etcd-3.6", "kube-apiserver"), parallel=6, selections=(
         Selection("conformance", _only("Native"), _only(DURABLE_BACKENDS), cold_values=True),
         Selection("differential", _only("Native") + " -ops=1500", _only("Native|SQL|Auth"), cold_values=True),
         Selection("adopt", _only("Directories") + " -seeds=6", "", cold_values=True),
         Selection("encryption", _only("NoSecretIsFound") + "/./aesgcm", "", cold_values=True))),
-    Suite("diagnostics", 90, ("etcd", "kube-apiserver"), parallel=4),
-    Suite("console", 60, ("kube-apiserver",), packages=("chromium", "fonts-liberation", "npm"), parallel=4),
-    Suite("deploy", 35, ("etcd", "kube-apiserver", "kubeadm", "helm"), packages=VENV, parallel=4),
-    Suite("soak", 220, ("kube-apiserver",), packages=("e2fsprogs",),
-          selections=(Selection("soak/...", "-duration=3m -round=90s -seed-from-commit", "-duration=60m"),)),
-    Suite("lab", 30, ("kube-apiserver",), targets=("keelson", "keelson-lab"), parallel=4),
-    Suite("swap", 240, (*ETCD_CLI, "kine", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kwok",
+    Suite("console", ("kube-apiserver",), packages=("chromium", "fonts-liberation", "npm"), parallel=4),
+    Suite("harness", ("etcd",), packages=(*VENV, "pgbouncer")),
+    Suite("metrics", ("etcd",), parallel=4),
+    Suite("monitoring", packages=("prometheus", "prometheus-alertmanager"), parallel=4),
+    Suite("flags", ("etcd", "etcd-3.5", "etcd-3.6"), packages=("strace",), parallel=4),
+    Suite("differential", ("etcd",)),
+    Suite("adopt", ("etcd", "etcd-3.6"), parallel=6),
+    Suite("gateway", ("etcd",), packages=VENV, parallel=4),
+    Suite("interop", targets=("interop_server",)),
+    Suite("deploy", ("etcd", "kube-apiserver", "kubeadm", "helm"), packages=VENV, parallel=4),
+    Suite("auth", ETCD_CLI, packages=("xz-utils",), parallel=4),
+    Suite("lab", ("kube-apiserver",), targets=("keelson", "keelson-lab"), parallel=4),
+    Suite("s3", packages=VENV, targets=("objects_s3_client",)),
+    Suite("peers", ("etcd", "etcd-3.6"), targets=("raft_member",)),
+    Suite("kill", ("etcd",)),
+    Suite("operations", ("etcd",), parallel=4),
+    Suite("services", ("etcd", "etcdctl", "grpcurl"), parallel=4),
+    Suite("localkube", ("etcdutl",), packages=("procps",), targets=("installed", "keelson-lab")),
+
+    Suite("soak", ("kube-apiserver",), packages=("e2fsprogs",), in_ci=True, measures=True,
+          selections=(Selection("soak/...", "-duration=90s -seed-from-commit", "-duration=60m"),)),
+    Suite("bench", targets=("engine_bench", "raft_bench", "transport_bench", "watch_bench", "forgetful_server"),
+          measures=True),
+    Suite("memory", measures=True),
+    Suite("watchmem", measures=True),
+    Suite("isolation", ("etcd",), parallel=4, measures=True),
+    Suite("scale", (*ETCD_CLI, "kube-apiserver"), parallel=3, measures=True),
+    Suite("etcdctl", ETCD_CLI, packages=("e2fsprogs",), measures=True),
+    Suite("upstream", (*ETCD_CLI, "etcd-common.test"), measures=True),
+    Suite("swap", (*ETCD_CLI, "kine", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kwok",
                         "etcd-common.test"), packages=("hey", "iproute2"), targets=("keelson", "keelson-lab", "example_server"),
-          selections=(Selection("swap", "-skip=^TestCalibration$", ""), Selection("stores"), Selection("figures"))),
-    Suite("fuzz", 120, kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
-    Suite("mysql", 600, (*ETCD_CLI, "kine", "kube-apiserver"), parallel=4, prove_only=True,
+          selections=(Selection("swap", "-skip=^TestCalibration$", ""), Selection("stores"), Selection("figures")),
+          measures=True),
+    Suite("package", ("etcd",), packages=PACKAGING, selections=(Selection("packaging/...", "-skip=^TestArm64$"),),
+          measures=True),
+    Suite("archive", ("etcd", "etcd-3.6", "etcdctl"), targets=(), archive="release", parallel=4,
+          packages=(*ARCHIVING, *VENV, "procps", "qemu-user", "strace", "systemd-container"),
+          selections=(Selection("archive/...", "-skip=^TestArm64$"), Selection("conformance", _only("Archive"))),
+          measures=True),
+    Suite("lint", ("staticcheck",), kind="lint", targets=("api_proto_headers",),
+          packages=(*VENV, "golang-go", "clang-19", "clang-tidy-19", "shellcheck", "mypy"), in_ci=True),
+    Suite("threads", kind="ctest", preset="tsan", targets=("backends_threads_test",), prove={}, in_ci=True,
+          command=("-R", "^backends_threads_test$")),
+    Suite("asan", kind="ctest", preset="asan", targets=("all_tests",), prove={}, command=("-E", "^(dev|tidy)$")),
+    Suite("asan-servers", ("etcd", "etcdutl"), packages=VENV, preset="asan", targets=("keelson", "keelson-lab"), parallel=3,
+          selections=SANITIZED_SERVERS, measures=True),
+    Suite("tsan", kind="ctest", preset="tsan", targets=("all_tests",), prove={},
+          command=("-E", "^(backends_threads_test|dev|tidy)$")),
+    Suite("tsan-servers", ("etcd", "etcdutl"), packages=VENV, preset="tsan", targets=("keelson", "keelson-lab"), parallel=3,
+          selections=SANITIZED_SERVERS, measures=True),
+    Suite("fuzz", kind="fuzz", preset="fuzz", targets=("fuzz_all",)),
+
+    Suite("nodes", (*ETCD_CLI, "kine", "kubeadm", "helm"), packages=PACKAGING, parallel=2, timeout=7200, prove_only=True,
+          measures=True),
+    Suite("mysql", (*ETCD_CLI, "kine", "kube-apiserver"), parallel=4, prove_only=True,
           prove={"KEELSON_MYSQL": "oracle", "KEELSON_BACKEND": "mysql"}, targets=("installed", "backends_contract_test"), selections=(
         Selection("conformance", _only("MySQL")),
         Selection("sql", "-run=MySQL|LongRoleName"),
         Selection("migrate", "-run=MySQL|AroundAllStores"),
         Selection("encryption", _only("NoSecretIsFound") + "/mysql"),
         Selection("differential", _only("SQL") + "/mysql"),
-        Selection("kill", _only("SQL") + "/mysql"))),
+        Selection("kill", _only("SQL") + "/mysql")), measures=True),
     # Builds the previous release first.
-    Suite("upgrade", 600, timeout=3600, prove_only=True),
-    Suite("arm64", 900, kind="arm64", packages=ARCHIVING, prove={}, prove_only=True, archive="arm64",
+    Suite("upgrade", timeout=3600, prove_only=True, measures=True),
+    Suite("arm64", kind="arm64", packages=ARCHIVING, prove={}, prove_only=True, archive="arm64",
           command=("-R", f"^({'|'.join(ARM64_PROGRAMS)}|.*_purity)$"), selections=(
         Selection("conformance", _only(BACKENDS), arm64=True),
         Selection("packaging", _only("Arm64")),
         Selection("archive", _only("Arm64")))),
-    Suite("fresh", 2000, kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
+    Suite("fresh", kind="script", targets=(), packages=("mmdebstrap",), command=("tests/fresh/run",),
           prove_only=True),
 ]
 BY_NAME = {suite.name: suite for suite in SUITES}
 
-
-def _share(name: str, seconds: int, tests: str, tools: tuple[str, ...] = (), packages: tuple[str, ...] = ()) -> Suite:
-    """Some top-level tests of a Go suite, with only the tools and packages that these need."""
-    return replace(BY_NAME[name], share="a share", seconds=seconds, tools=tools, packages=packages, targets=("keelson",),
-                   selections=(Selection(name, _only(tests)),))
-
-
-def _programs(name: str, seconds: int, *programs: str) -> Suite:
-    """Some programs of a C++ suite."""
-    return replace(BY_NAME[name], share="a share", seconds=seconds, targets=programs,
-                   command=("-R", f"^({'|'.join(programs)})$"))
-
-
+_FIRST_TIER_PROGRAMS = ("api_base_test", "api_model_test", "transport_test", "shim_auth_test", "shim_rpc_test",
+                        "shim_watch_test", "backends_store_test", "engine_test", "backends_contract_test",
+                        "backends_crypt_test", "backends_sqlite_test", "bbolt_test", "raft_core_test", "raft_wal_test")
 # What the bare `./dev test` runs: the modules on the path of a request, and the real server.
 # It needs no root, no database server, and neither etcd nor Kubernetes.
 FIRST_TIER = [
-    _programs("unit", 100, "api_base_test", "api_model_test", "transport_test", "shim_auth_test", "shim_rpc_test",
-              "shim_watch_test", "backends_store_test", "engine_test", "backends_contract_test", "backends_crypt_test",
-              "backends_sqlite_test", "bbolt_test", "raft_core_test", "raft_wal_test"),
-    replace(_share("conformance", 25, "Memory|Native|SQLite"), databases=False),
-]
-
-# What `./dev test all` and CI begin with. It includes the first tier.
-ESSENTIAL = [
-    BY_NAME["unit"],
-    BY_NAME["sim"],
-    _share("conformance", 65, "Etcd|" + BACKENDS, ("etcd",)),
-    _share("cluster", 45, "Accidents|LeaderFaults"),
-    _share("encryption", 50, "NoSecretIsFound|ACopyStaysEncrypted|ANewMemberNeedsTheKeys", ETCD_CLI),
-    _share("backup", 10, "RevisionsHistoryAndLeases|EncryptedBackups"),
-    _share("kube", 25, "TLS|LeaderKills", ("kube-apiserver",)),
-]
-
-# What no time limit leaves out, so what a green run of CI guarantees. It must fit with empty caches.
-REQUIRED = [
-    *ESSENTIAL,
-    _share("released", 50, "Stores|Cluster|Backups|MissingWrites|Names", packages=("xz-utils",)),
-    _share("sql", 25, "EveryoneSeesAWriteAtOnce|WatchesHearOfOthersWrites|ALeaseLivesWhoeverKeepsIt|AnOlderStateIsFollowed|"
-                      "MySQLAppendOutlivesItsConnection|MySQLOverTLS|TLSToTheDatabase|MySQLPasswordIsNotSentInPlaintext|"
-                      "MySQLOnAnotherHostNeedsTLS"),
-    _share("migrate", 45, "AroundAllStores|FromARunningServer|EtcdStartsOnAMadeDirectory|AMissingStoreIsRefused|"
-                          "ABackendIsChangedOnlyByAMigration|ASourceInUseIsRefused|ARestoredSnapshotIsBumped|"
-                          "ACopyIsOutdatedOnceItsSourceIsServed", ETCD_CLI),
-    _share("access", 25, "PermissionMatrix|MatrixIsComplete|TokenWorksOnEveryMember|Restart", ("etcd", "etcdctl")),
-    replace(BY_NAME["soak"], share="one round", seconds=110,
-            selections=(Selection("soak", "-duration=90s -seed-from-commit"),)),
-    BY_NAME["lint"],
-    _programs("tsan", 20, "backends_threads_test"),
-]
-
-# What `./dev test ci` runs. With warm caches all of it should fit in 50 minutes on a slow machine: to add a test, make room.
-CI = [
-    *REQUIRED,
-    replace(BY_NAME["asan"], share="a share", seconds=330,
-            command=("-E", "^(sim_test|tidy|backends_sql_choice_test|shim_config_test|backends_migrate_test)$")),
-    *(BY_NAME[name] for name in ("kill", "differential", "peers", "adopt", "auth", "isolation", "watchmem", "gateway",
-                                 "services", "interop", "operations", "s3", "monitoring", "harness", "bench", "localkube")),
-    _share("backup", 40, "Model|InstancesTakeOver|RestoreToExactTimes|DamagedAndMissingFiles|MembersStartOneTimeline|"
-                         "StoreOlderThanItsBackup|AcceptedStore|EmptiedDestination|LateHead", packages=VENV),
-    _share("cluster", 55, "Mixed|WipedMembersAreRefused|RepairAtTheStart|ClusterPage|EtcdStartsAfterAPowerCut|"
-                          "Tutorial|ALeaderWithAStalledDiskHandsOver|ForwardedWritesSucceedExactlyOnce|"
-                          "ForceKeepsTheLastWrite|OneRestoredMemberIsRefused|AMemberOutsideItsQuorumServesOnlyInspection",
-           ETCD_CLI),
-    _share("failover", 35, "AFormerPrimaryLosesToANewerCopy|ASwitchoverFromAReadOnlyPrimary|NoInstanceStartsOnAFencedPrimary"),
-    _share("etcdctl", 15, "Scripts|AlarmStopsWritesUntilDisarmed|SnapshotUnderLoad", ETCD_CLI),
-    _share("scale", 15, "ATornCopyIsRejected|ACorruptValueIsNeverServed|EtcdContinuesAfterAKill", ETCD_CLI),
-    _share("memory", 15, "EverythingAtOnceFitsTheContainer"),
-    _share("diagnostics", 15, "DoctorOnEachBackend|EndpointSnapshotAndStoreAgree", ("etcd",)),
-    _share("console", 10, "ConfidentialValues|AuthOnLoopback|HostHeader|SchemaIsCurrent"),
-    replace(BY_NAME["package"], share="the image", seconds=45, selections=(Selection("packaging", _only("Image")),)),
-    BY_NAME["flags"],
-    BY_NAME["lab"],
-    replace(BY_NAME["swap"], share="a share", seconds=40, tools=("kube-apiserver",), packages=("iproute2",),
-            targets=("keelson", "keelson-lab"),
-            selections=(Selection("swap", "-skip=^Test(Calibration|Recipe.*)$"), Selection("stores"), Selection("figures"))),
-    _share("undo", 120, "Accidents|KilledUndoUnderBothEncryptions|HistoryOfRealObjects|DiffHidesWhatIsEncryptedLater|"
-                        "ARestoredNodePortIsTaken|GoingBackSparesClaimsAndJobs|RestoreNeedsOnlyTheKeysOfItsPrefix|"
-                        "RestoreSkipsWhatWouldDoHarm|RestoreLeavesLocksToTheirHolders|RestoreGivesNoNodePortTwice|"
-                        "DryRunSeesTheAlarm|DiffHidesEncryptedValuesOfEverySource|NamesStayText", BY_NAME["undo"].tools),
-    BY_NAME["metrics"],
-    BY_NAME["deploy"],
-    _programs("tsan", 90, "backends_contract_test", "transport_test", "shim_watch_test"),
+    replace(BY_NAME["unit"], targets=_FIRST_TIER_PROGRAMS, command=("-R", f"^({'|'.join(_FIRST_TIER_PROGRAMS)})$")),
+    Suite(name="conformance", targets=("keelson",), databases=False, parallel=4,
+          selections=(Selection("conformance", _only("Memory|Native|SQLite")),)),
 ]
 
 
-def _rest(suite: Suite) -> Suite:
-    """A suite without its essential tests."""
-    first = next((essential for essential in ESSENTIAL if essential.name == suite.name), None)
-    if first is None:
-        return suite
-    skipped = (selection.short.partition("=")[2] for selection in first.selections + suite.selections)
-    return replace(suite, share="the rest", seconds=suite.seconds - first.seconds,
-                   selections=(Selection(f"{suite.name}/...", "-skip=" + "|".join(skipped)),))
+def regular() -> list[Suite]:
+    """What `./dev test all` runs."""
+    return [suite for suite in SUITES if not suite.prove_only]
 
 
-def regular(order: str) -> list[Suite]:
-    """What `./dev test all` runs. A non-empty `order` shuffles the suites after the sanitizers' C++ tests."""
-    first = [*ESSENTIAL, BY_NAME["lint"], BY_NAME["asan"], BY_NAME["tsan"]]
-    others = [_rest(suite) for suite in SUITES if suite not in first and not suite.prove_only]
-    if order:
-        random.Random(order).shuffle(others)
-    return first + others
+def _marked_for_ci(suite: Suite) -> Suite | None:
+    """The suite's tests that have CI_MARK, with the server and the tools that they name."""
+    package = HOSTED_BY.get(suite.name, suite.name)
+    files = [file for file in sorted((COMPAT / package).glob("*_test.go")) if owner(package, file.name) == suite.name]
+    marks = [mark for file in files for mark in CI_MARK.findall(file.read_text())]
+    if not marks:
+        return None
+    tools = dict.fromkeys(tool for named, _ in marks for tool in named.split())
+    return replace(suite, tools=tuple(tools), targets=("keelson",),
+                   selections=(Selection(package, _only("|".join(test for _, test in marks))),))
+
+
+def ci() -> list[Suite]:
+    """What `./dev test ci` runs. It depends on nothing but the commit."""
+    chosen = (suite if suite.in_ci else _marked_for_ci(suite) for suite in regular())
+    return [suite for suite in chosen if suite is not None]
 
 
 # Regular Go suites that test another program than the server, or the server in another package.
@@ -301,5 +249,5 @@ def in_sandbox(suite: Suite) -> Suite:
 
 def with_the_archive() -> list[Suite]:
     """What `./dev prove archive` adds to the long form of that suite. The soak has a new seed."""
-    soak = replace(BY_NAME["soak"], seconds=640, selections=(Selection("soak/...", "-duration=10m"),))
+    soak = replace(BY_NAME["soak"], selections=(Selection("soak/...", "-duration=10m"),))
     return [in_sandbox(soak if suite.name == "soak" else suite) for suite in black_box()]

@@ -5,5 +5,5 @@ add_library(sim STATIC auth_checker.cc auth_client.cc auth_model.cc
 keelson_own_code(sim)
 keelson_busy_in_tests(sim)
 target_link_libraries(sim PUBLIC backends_native backends_store shim_cluster shim_watch shim_os support_sim_disk api_proto_all)
-keelson_test(sim_test TIMEOUT 14400 DEPS sim raft_with_bugs backends_native_with_bugs
+keelson_test(sim_test ONE_THREAD TIMEOUT 14400 DEPS sim raft_with_bugs backends_native_with_bugs
              backends_store_with_bugs shim_watch_with_bugs)

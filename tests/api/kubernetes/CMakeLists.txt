@@ -1,1 +1,1 @@
-keelson_test(api_kubernetes_test DEPS api)
+keelson_test(api_kubernetes_test ONE_THREAD DEPS api)

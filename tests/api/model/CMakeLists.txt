@@ -1,1 +1,1 @@
-keelson_test(api_model_test DEPS api api_proto_all)
+keelson_test(api_model_test ONE_THREAD DEPS api api_proto_all)

@@ -1,1 +1,1 @@
-keelson_test(cli_undo_test DEPS cli_tools)
+keelson_test(cli_undo_test ONE_THREAD DEPS cli_tools)

@@ -1,1 +1,1 @@
-keelson_test(raft_wal_test DEPS raft support_sim_disk)
+keelson_test(raft_wal_test ONE_THREAD DEPS raft support_sim_disk)

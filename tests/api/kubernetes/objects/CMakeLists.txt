@@ -1,1 +1,1 @@
-keelson_test(api_kubernetes_objects_test DEPS shim_console)
+keelson_test(api_kubernetes_objects_test ONE_THREAD DEPS shim_console)

@@ -1,1 +1,1 @@
-keelson_test(backends_backup_test DEPS backends_backup shim_os)
+keelson_test(backends_backup_test DEPS backends_backup cli_tools)

@@ -1,2 +1,2 @@
 # A separate binary, because it links raft_core as the server does: without the injected bugs.
-keelson_test(raft_shipped_test DEPS raft support_raft)
+keelson_test(raft_shipped_test ONE_THREAD DEPS raft support_raft)
