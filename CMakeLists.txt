@@ -36,6 +36,8 @@ pkg_check_modules(libcurl REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(libxcrypt REQUIRED IMPORTED_TARGET libxcrypt)
 find_library(KEELSON_WSLAY wslay REQUIRED)
 find_package(EXPAT REQUIRED)
+find_path(KEELSON_BEAST boost/beast/http/basic_parser.hpp REQUIRED)
+find_path(KEELSON_DTL dtl/dtl.hpp REQUIRED)
 
 add_subdirectory(api/base)
 add_subdirectory(api/proto)

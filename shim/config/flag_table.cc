@@ -255,8 +255,8 @@ constexpr FlagSpec kFlags[] = {
      "{\"maxsize\": 100, \"maxage\": 0, \"maxbackups\": 0, \"localtime\": false, \"compress\": "
      "false}",
      "log-rotation-config-json", kBuilt, kLogging,
-     "Log rotation settings as JSON: maxsize (MiB), maxage (days), maxbackups and localtime. "
-     "Compression is not supported."},
+     "Log rotation settings as JSON: maxsize (MiB), maxage (days), maxbackups, localtime and "
+     "compress (gzip)."},
     {"logger", kString, "zap", "logger", kBuilt, kLogging, "Logger type. Only zap is accepted."},
     {"warning-unary-request-duration", kDuration, "300ms", "warning-unary-request-duration", kBuilt,
      kLogging, "Log a warning if a unary request takes longer than this. 0 means the default."},
@@ -364,7 +364,7 @@ constexpr FlagSpec kFlags[] = {
      "Raise cluster version 3.6 to 3.7 once all members support it, as etcd does. A rollback to "
      "etcd 3.6 then needs `etcdctl downgrade`."},
     {"force-disable-auth", kUint64, "0", "force-disable-auth", kBuilt, kKeelson,
-     "Disable authentication if this auth revision matches at startup. Set it on all members."},
+     "Disable authentication on all members if this auth revision matches at startup."},
     {"force-new-cluster-ignore-peers", kBool, "false", "force-new-cluster-ignore-peers", kBuilt,
      kKeelson,
      "Let --force-new-cluster go ahead although a quorum of the old cluster is running. Its later "

@@ -30,7 +30,7 @@ class StoreMetricsTest : public ::testing::Test {
     return total;
   }
   uint64_t requests(std::string_view type, bool success) {
-    return count(request_seconds(harness_.metrics, type, success));
+    return count(request_seconds(harness_.metrics, type, success, {}));
   }
   uint64_t ranges(bool success) { return count(range_seconds(harness_.metrics, success)); }
 
@@ -147,7 +147,7 @@ class ReadTimerTest : public ::testing::Test {
   base::Registry registry_;
   ReadTimer timer_{clock_, registry_};
   base::Histogram& ranges_ = range_seconds(registry_, true);
-  base::Histogram& requests_ = request_seconds(registry_, "Range", true);
+  base::Histogram& requests_ = request_seconds(registry_, "Range", true, {});
 };
 
 TEST_F(ReadTimerTest, OfShortReadsOneIn32LooksAtTheClock) {
@@ -185,7 +185,7 @@ TEST_F(ReadTimerTest, ARefusedReadIsARequestButNoRange) {
   ReadTimer::Read read = timer_.ask(true);
   clock_.clock.advance(milliseconds(1500));
   timer_.range_refused(read);
-  EXPECT_NEAR(request_seconds(registry_, "Range", false).sum(), 1.5, 1e-9);
+  EXPECT_NEAR(request_seconds(registry_, "Range", false, {}).sum(), 1.5, 1e-9);
   EXPECT_EQ(range_seconds(registry_, false).sum(), 0);
   EXPECT_TRUE(timer_.ask(true).timed);
 }
