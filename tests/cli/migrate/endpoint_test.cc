@@ -49,10 +49,10 @@ TEST(Endpoints, WhatIsNone) {
 }
 
 TEST(Endpoints, AreShownWithTheirKind) {
-  EXPECT_EQ(migrate::shown({Kind::kSqlite, "/k"}), "sqlite:/k");
-  EXPECT_EQ(migrate::shown({Kind::kKinePostgres, "postgres://db"}), "kine-postgres://db");
-  EXPECT_EQ(migrate::shown({Kind::kPostgres, "postgres://db"}), "postgres://db");
-  EXPECT_EQ(migrate::shown({Kind::kPostgres, "host=db"}), "postgres:host=db");
+  EXPECT_EQ(places::shown({Kind::kSqlite, "/k"}), "sqlite:/k");
+  EXPECT_EQ(places::shown({Kind::kKinePostgres, "postgres://db"}), "kine-postgres://db");
+  EXPECT_EQ(places::shown({Kind::kPostgres, "postgres://db"}), "postgres://db");
+  EXPECT_EQ(places::shown({Kind::kPostgres, "host=db"}), "postgres:host=db");
 }
 
 }  // namespace
