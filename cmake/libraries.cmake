@@ -46,7 +46,7 @@ keelson_library(shim_cluster COLD TREES shim/client shim/cluster shim/discovery 
                 LIBS api_grpc backends_native backends_store raft_peer shim_config shim_os shim_services)
 keelson_library(shim_diagnostics HOT TREES shim/diagnostics shim/quota LIBS backends_databases shim_cluster)
 keelson_library(shim_console COLD TREES api/kubernetes/objects backends/transfer/history shim/console
-                LIBS backends_backup shim_console_assets shim_diagnostics)
+                LIBS backends_backup shim_console_assets shim_diagnostics PkgConfig::yaml_cpp)
 keelson_library(shim_lab COLD FOLDERS shim/lab LIBS shim_config shim_services)
 
 keelson_library(cli_tools COLD TREES cli/migrate cli/restore cli/undo LIBS shim_console PkgConfig::libpqxx)

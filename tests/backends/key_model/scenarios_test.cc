@@ -249,6 +249,16 @@ TEST_F(KeyScenario, AnUpgradeEncryptsLeftoverPlaintext) {
   EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
 }
 
+TEST_F(KeyScenario, AMisspeltNameWithIdentityFirstDecryptsNothing) {
+  const auto a = start("a");
+  write_file(store.disk, "/etc/a", encryption_file("-a", "secret"));
+  a->reload();
+  EXPECT_TRUE(a->put("secrets"));
+  a->checkpoint();
+  a->reencrypt();
+  EXPECT_THAT(store.raw_data(), Not(HasSubstr("<secrets")));
+}
+
 TEST_F(KeyScenario, AnUpgradeWithAMisspeltFileDecryptsNothing) {
   start("a");
   downgrade();

@@ -173,13 +173,14 @@ class Reader {
   void read_entry(const Field& entry) {
     const Fields fields = members(entry, {"resources", "prefixes", "all", "providers"});
     const bool all = fields.contains("all") && read_all(fields.at("all"));
-    std::vector<std::string> prefixes, inferred;
+    std::vector<std::string> prefixes, inferred, guessed;
     if (all) prefixes.emplace_back();
     if (fields.contains("resources")) {
       for (const ResourceName& name : read_resources(items(entry, fields, "resources"))) {
         const ResourcePrefixes found = prefixes_of(name, storage_prefix_);
         prefixes.insert(prefixes.end(), found.exact.begin(), found.exact.end());
         inferred.insert(inferred.end(), found.inferred.begin(), found.inferred.end());
+        guessed.insert(guessed.end(), found.guessed.begin(), found.guessed.end());
         listed_.push_back(name);
       }
     }
@@ -196,6 +197,8 @@ class Reader {
       out_.providers.push_back(read_provider(each));
     }
     for (const std::string& prefix : prefixes) out_.add_prefix(prefix, providers);
+    // A guess is no reason to decrypt what is stored.
+    if (encrypts(providers)) inferred.insert(inferred.end(), guessed.begin(), guessed.end());
     for (const std::string& prefix : inferred) inferred_.emplace_back(prefix, providers);
     out_.all = out_.all || (all && encrypts(providers));
   }

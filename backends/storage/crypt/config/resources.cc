@@ -52,7 +52,7 @@ void add_prefixes(const ResourceName& name, const std::string& root, ResourcePre
     out.inferred.push_back(root + name.resource + "/");
   }
   if (const kubernetes::Resource* meant = known ? nullptr : find_meant_resource(name))
-    out.inferred.push_back(root + std::string(meant->directory) + "/");
+    out.guessed.push_back(root + std::string(meant->directory) + "/");
   if (name.group.empty()) return;
   // Custom resources, their definitions and API services have their group in the path.
   out.exact.push_back(root + name.group + "/" + (name.any_resource() ? "" : name.resource + "/"));

@@ -27,9 +27,10 @@ absl::Status parse_resource(std::string_view text, ResourceName& out);
 struct ResourcePrefixes {
   std::vector<std::string> exact;  // no other resource is stored there
   // The default path of a built-in resource that this version does not know. It omits the group,
-  // so it could belong to a resource of the same name in another group. Also the path of the
-  // resource that a misspelled name seems to mean.
+  // so it could belong to a resource of the same name in another group.
   std::vector<std::string> inferred;
+  // The path of the resource that a misspelled name seems to mean.
+  std::vector<std::string> guessed = {};
 };
 // `storage_prefix` is normalised by kubernetes::storage_root().
 ResourcePrefixes prefixes_of(const ResourceName& name, std::string_view storage_prefix);

@@ -149,14 +149,14 @@ TEST(ResourcePaths, AnInferredPathNeverExemptsAnotherResource) {
 
 // A typo left the Secrets in plaintext, with only a warning.
 TEST(ResourcePaths, AMisspelledBuiltInIsEncrypted) {
-  const auto inferred = [](const ResourceName& name) {
-    return prefixes_of(name, "/registry").inferred;
+  const auto guessed = [](const ResourceName& name) {
+    return prefixes_of(name, "/registry").guessed;
   };
   const auto secrets = testing::Contains("/registry/secrets/");
   for (const ResourceName& name : {ResourceName{"secret", ""}, {"secerts", ""}, {"secrets", "v1"}})
-    EXPECT_THAT(inferred(name), secrets) << name.text();
-  EXPECT_THAT(inferred({"secret", "example.com"}), Not(secrets));
-  EXPECT_THAT(inferred({"sec", ""}), Not(secrets));
+    EXPECT_THAT(guessed(name), secrets) << name.text();
+  EXPECT_THAT(guessed({"secret", "example.com"}), Not(secrets));
+  EXPECT_THAT(guessed({"sec", ""}), Not(secrets));
 }
 
 TEST(ResourcePaths, DoubtfulNamesAreLogged) {
