@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
+#include <boost/beast/http/rfc7230.hpp>
 #include <utility>
 
 #include "absl/strings/str_replace.h"
@@ -64,6 +65,7 @@ class Http1Message final : public beast::http::basic_parser<kIsRequest> {
   std::string method, target;  // of a request
   int status = 0;              // of an answer
   bool http11 = true;
+  bool persistent = true;  // Beast's keep_alive() would also obey Proxy-Connection, unlike Go
   Metadata headers;
   uint64_t announced = 0;  // bytes of the body or the chunk that are still to come
   Http1Error error;
@@ -98,7 +100,13 @@ class Http1Message final : public beast::http::basic_parser<kIsRequest> {
     if (failure) return refuse_head(failure, base::cut(head, '\n').first);
     const bool folded = head.find("\n ") != head.npos || head.find("\n\t") != head.npos;
     if (folded) return fail(400, "folded header");
+    persistent = http11;
     for (const auto& [name, value] : headers) {
+      if (name == "connection") {
+        beast::http::token_list options(value);
+        if (options.exists("close")) persistent = false;
+        if (!http11 && options.exists("keep-alive")) persistent = true;
+      }
       // Beast takes lists in both, and a request in an unknown coding for one without a body.
       if (name == "transfer-encoding" && !base::equal_ignoring_case(value, "chunked"))
         return fail(501, "unsupported transfer encoding");
@@ -153,7 +161,10 @@ class Http1Message final : public beast::http::basic_parser<kIsRequest> {
     target.assign(path.data(), path.size());
     http11 = version == 11;
   }
-  void on_response_impl(int code, Text, int, Code&) override { status = code; }
+  void on_response_impl(int code, Text, int version, Code&) override {
+    status = code;
+    http11 = version == 11;
+  }
   void on_field_impl(beast::http::field, Text name, Text value, Code&) override {
     if (this->is_header_done()) return;  // a trailer
     headers.emplace_back(absl::AsciiStrToLower({name.data(), name.size()}),
@@ -219,7 +230,7 @@ Http1Step Http1Parser::on_head() {
   const std::string_view target_host = take_host(target);
   split_target(target, request);
   if (request.path.empty()) request.path = "/";
-  keep_alive = message_->keep_alive();
+  keep_alive = message_->persistent;
 
   int hosts = 0;
   for (auto& [name, value] : request.headers) {
@@ -273,7 +284,7 @@ bool Http1Answer::ends_with_connection() const {
 }
 
 bool Http1Answer::keep_alive() const {
-  return message_->keep_alive();
+  return message_->persistent && !message_->need_eof();
 }
 
 Http1Step Http1Answer::fail(const std::string& what) {

@@ -31,6 +31,20 @@ std::string outcome(std::string_view bytes, size_t most) {
   }
 }
 
+TEST(Http1Parser, OnlyTheConnectionHeaderDecidesOnKeepAlive) {
+  const auto keeps_alive = [](const std::string& version, const std::string& header) {
+    const std::string head = "GET / HTTP/" + version + "\r\nHost: a\r\n" + header + "\r\n\r\n";
+    std::string_view in = head;
+    Http1Parser parser(100);
+    EXPECT_EQ(parser.next(in), Http1Step::kWhole);
+    return parser.keep_alive;
+  };
+  EXPECT_TRUE(keeps_alive("1.1", "Proxy-Connection: close"));
+  EXPECT_FALSE(keeps_alive("1.1", "Connection: TE, Close"));
+  EXPECT_FALSE(keeps_alive("1.0", "Proxy-Connection: keep-alive"));
+  EXPECT_TRUE(keeps_alive("1.0", "Connection: Keep-Alive"));
+}
+
 TEST(Http1Answer, IsTheSameHoweverItIsCut) {
   const std::string answers[] = {
       "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nbodyHTTP/1.1 ",
