@@ -33,6 +33,11 @@ class PlanWriter {
     if (is_concurrent()) {
       while (connections_.size() < std::min(kConnections, steps.size() / kWritesPerConnection + 1))
         connections_.push_back(server_.duplicate());
+      // A value that cannot be read must not stop an undo halfway.
+      for (const Step& step : steps) {
+        KEELSON_ASSIGN_OR_RETURN(prepared_.emplace_back(), prepare(step));
+      }
+      unwritten_ = prepared_;
     }
     const auto first_removal = std::ranges::find(steps, Action::kRemove, &Step::action);
     std::span<const Step> puts(steps.begin(), first_removal), removals(first_removal, steps.end());
@@ -51,17 +56,27 @@ class PlanWriter {
 
   bool is_concurrent() const { return style_.threads != nullptr; }
 
+  absl::StatusOr<Write> prepare(const Step& step) const {
+    return prepare_write(step, sources_.past, sources_.live);
+  }
+
   // Writes the first stage of `steps`, or only the first step, and then takes that off them.
   absl::Status write_batch(std::span<const Step>& steps) {
-    std::vector<Write> writes;
-    for (const Step& step : is_concurrent() ? steps : steps.first(1)) {
-      if (step.stage != steps.front().stage) break;
-      KEELSON_ASSIGN_OR_RETURN(writes.emplace_back(),
-                               prepare_write(step, sources_.past, sources_.live));
+    if (!is_concurrent()) {
+      KEELSON_ASSIGN_OR_RETURN(const Write single, prepare(steps.front()));
+      return write_prepared({&single, 1}, steps);
     }
+    const auto next_stage = std::ranges::upper_bound(steps, steps.front().stage, {}, &Step::stage);
+    const std::span<const Write> stage = unwritten_.first(next_stage - steps.begin());
+    unwritten_ = unwritten_.subspan(stage.size());
+    return write_prepared(stage, steps);
+  }
+
+  // REQUIRES: `writes` are those of the first of `steps`.
+  absl::Status write_prepared(std::span<const Write> writes, std::span<const Step>& steps) {
     for (size_t done = 0; done < writes.size();) {
       if (style_.pause != nullptr) KEELSON_RETURN_IF_ERROR(style_.pause->renew_if_due());
-      for (const auto& outcome : write_slice(std::span(writes).subspan(done))) {
+      for (const auto& outcome : write_slice(writes.subspan(done))) {
         KEELSON_RETURN_IF_ERROR(outcome.status());
         report_(steps[done++], *outcome);
       }
@@ -111,7 +126,10 @@ class PlanWriter {
   const WriteStyle& style_;
   Server& server_;
   const StepReport report_;
+  // Only for concurrent writes.
   std::vector<Server> connections_;  // one for each thread
+  std::vector<Write> prepared_;
+  std::span<const Write> unwritten_;  // the end of those
 };
 
 }  // namespace
