@@ -1,7 +1,14 @@
 #include "shim/console/line_diff.h"
 
 #include <algorithm>
+
+// In dtl 1.20 this function is const but assigns a member, which Clang 19 rejects. The macro makes
+// that const a part of the return type.
+#define enableTrivial() \
+  unused();             \
+  auto enableTrivial()->Diff
 #include <dtl/dtl.hpp>
+#undef enableTrivial
 
 namespace keelson::console {
 namespace {
