@@ -23,33 +23,18 @@ bool should_finish_copy(const WalProgress& progress) {
 
 WalCheckpointer::WalCheckpointer(WriterLock& writer, const base::Clock& clock,
                                  base::Threads& threads, std::function<void()> on_due)
-    : writer_(writer), clock_(clock) {
-  thread_ = threads.start("sqlite-wal", [this, on_due = std::move(on_due)] {
-    while (wait_until_due()) on_due();
-  });
-}
-
-WalCheckpointer::~WalCheckpointer() {
-  {
-    const base::Lock lock(mutex_);
-    stopping_ = true;
-    wake_.notify_one();
-  }
-  thread_.reset();
-}
-
-bool WalCheckpointer::wait_until_due() {
-  base::Lock lock(mutex_);
-  while (!stopping_ && !std::exchange(due_, false)) lock.wait(wake_);
-  return !stopping_;
+    : writer_(writer), clock_(clock), worker_(threads, "sqlite-wal", [this, on_due = std::move(on_due)] {
+        if (due_.exchange(false)) on_due();
+        return base::Worker::kWhenWoken;
+      }) {
+  worker_.start();
 }
 
 void WalCheckpointer::set_pages(int64_t pages) {
   const int64_t before = pages_.exchange(pages);
   added_ += pages > before ? pages - before : pages;
-  const base::Lock lock(mutex_);
   due_ = pages >= kDueWalPages && added_ >= kRetryWalPages;
-  if (due_) wake_.notify_one();
+  if (due_) worker_.wake();
 }
 
 absl::Status WalCheckpointer::run(absl::FunctionRef<absl::Status(bool locked)> copy) {
@@ -63,7 +48,6 @@ absl::Status WalCheckpointer::run(absl::FunctionRef<absl::Status(bool locked)> c
   if (status.ok() && should_finish_copy({copied, took, added_, pages_})) {
     added_ = 0;
     status = copy(true);
-    const base::Lock lock(mutex_);
     due_ = false;
   }
   note_outcome(status);

@@ -3,16 +3,14 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <memory>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "api/base/clock.h"
 #include "api/base/mutex.h"
-#include "api/base/threads.h"
+#include "api/base/worker.h"
 #include "backends/sqlite/writer_lock.h"
 
 namespace keelson::sqlite {
@@ -34,7 +32,6 @@ class WalCheckpointer {
   // `on_due` runs on the new thread, and should call run(). The references outlive it.
   WalCheckpointer(WriterLock& writer, const base::Clock& clock, base::Threads& threads,
                   std::function<void()> on_due);
-  ~WalCheckpointer();
 
   // With the length of the WAL after a commit or a truncation. REQUIRES: the writer lock is held.
   void set_pages(int64_t pages);
@@ -49,19 +46,15 @@ class WalCheckpointer {
   absl::Status failure() const;
 
  private:
-  bool wait_until_due();
-
   WriterLock& writer_;
   const base::Clock& clock_;
   std::atomic<int64_t> pages_{0};
   std::atomic<int64_t> added_{0};  // since the last copy began
   base::Mutex running_;            // taken before the writer lock
+  std::atomic<bool> due_{false};
   mutable base::Mutex mutex_;
-  std::condition_variable wake_;
-  bool due_ ABSL_GUARDED_BY(mutex_) = false;
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<base::Thread> thread_;
+  base::Worker worker_;  // last, so that it stops first
 };
 
 }  // namespace keelson::sqlite

@@ -7,6 +7,7 @@
 #include "api/base/check.h"
 #include "raft/peer/peer_set.h"
 #include "raft/peer/raft_handlers.h"
+#include "api/base/worker.h"
 
 namespace keelson::peer {
 namespace {
@@ -21,7 +22,7 @@ constexpr size_t kMaxOutgoingSnapshots = 16;
 class PeerNetwork::Impl {
  public:
   Impl(PeerOptions options, PeerDependencies deps)
-      : threads_(deps.threads),
+      : worker_(deps.threads, "peers", [this] { return maintain_streams(); }),
         filter_(options.identity.self),
         context_{std::move(options.identity),
                  options.dial_timeout,
@@ -37,28 +38,21 @@ class PeerNetwork::Impl {
         handlers_(context_, peers_, deps.threads) {}
 
   void start(base::HttpClient& client, node::Inbound& node) {
-    KEELSON_CHECK(thread_ == nullptr, "start() may be called only once");
     filter_.set_node(node);
     context_.client = &client;
     running_ = true;
-    thread_ = threads_.start("peers", [this] { run(); });
+    worker_.start();
   }
 
   void stop() {
     if (!running_.exchange(false)) return;
-    wake();
-    thread_.reset();
+    worker_.stop();
     handlers_.stop();
     peers_.clear();
     tasks_.stop();
   }
 
-  void wake() {
-    const base::Lock lock(mutex_);
-    woken_ = true;
-    changed_.notify_all();
-  }
-
+  void wake() { worker_.wake(); }
   bool running() const { return running_; }
   const Context& context() const { return context_; }
   MessageFilter& filter() { return filter_; }
@@ -66,30 +60,21 @@ class PeerNetwork::Impl {
   RaftHandlers& handlers() { return handlers_; }
 
  private:
-  // Maintains the streams: redials them and sends link heartbeats.
-  void run() {
-    while (running_) {
-      const base::MonotonicTime now = context_.clock.now();
-      base::MonotonicTime next = now + kMaxSleep;
-      for (const auto& peer : peers_.all()) next = std::min(next, peer->tick(now));
-      base::Lock lock(mutex_);
-      lock.wait_for(changed_, next - now,
-                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return woken_; });
-      woken_ = false;
-    }
+  // Redials them and sends link heartbeats. Returns the time until that is due again.
+  base::Duration maintain_streams() {
+    const base::MonotonicTime now = context_.clock.now();
+    base::MonotonicTime next = now + kMaxSleep;
+    for (const auto& peer : peers_.all()) next = std::min(next, peer->tick(now));
+    return next - now;
   }
 
-  base::Threads& threads_;
+  base::Worker worker_;  // first, since the others wake it; stop() ends it
   MessageFilter filter_;
   Context context_;
   base::Executor tasks_;  // for outgoing snapshots
   PeerSet peers_;
   RaftHandlers handlers_;
   std::atomic<bool> running_{false};
-  std::unique_ptr<base::Thread> thread_;
-  base::Mutex mutex_;
-  std::condition_variable changed_;
-  bool woken_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 PeerNetwork::PeerNetwork(PeerOptions options, PeerDependencies deps)

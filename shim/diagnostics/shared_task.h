@@ -1,17 +1,15 @@
 // Runs an expensive computation for many callers, one run at a time on a thread of its own.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <list>
-#include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "api/base/done.h"
 #include "api/base/mutex.h"
-#include "api/base/threads.h"
+#include "api/base/worker.h"
 
 namespace keelson::diagnostics {
 
@@ -26,7 +24,8 @@ class SharedTask {
 
   // The thread starts with the first request.
   SharedTask(base::Threads& threads, std::string thread_name, Compute compute)
-      : threads_(threads), thread_name_(std::move(thread_name)), compute_(std::move(compute)) {}
+      : compute_(std::move(compute)),
+        worker_(threads, std::move(thread_name), [this] { return run_next_batch(); }) {}
   ~SharedTask() { stop(); }
 
   // `done` runs on the task's thread, or before the call returns if the request is rejected.
@@ -39,20 +38,18 @@ class SharedTask {
       return std::move(done)(error);
     }
     waiting_.emplace_back(std::move(request), std::move(done));
-    if (!thread_) thread_ = threads_.start(thread_name_, [this] { run(); });
-    wake_.notify_one();
+    if (!worker_.running()) worker_.start();
+    worker_.wake();
   }
 
   // Waits for the current run, and fails all other requests. Idempotent.
   void stop() {
     base::Lock lock(mutex_);
     stopped_ = true;
-    std::unique_ptr<base::Thread> thread = std::move(thread_);
     Queue abandoned = std::exchange(waiting_, {});
-    wake_.notify_one();
     lock.unlock();
     for (auto& each : abandoned) std::move(each.second)(stopping());
-    thread.reset();
+    worker_.stop();
   }
 
  private:
@@ -60,10 +57,9 @@ class SharedTask {
 
   static absl::Status stopping() { return absl::UnavailableError("the server is stopping"); }
 
-  // The oldest request and those equal to it; none after stop().
+  // The oldest request and those equal to it.
   Queue next_batch() {
-    base::Lock lock(mutex_);
-    while (waiting_.empty() && !stopped_) lock.wait(wake_);
+    const base::Lock lock(mutex_);
     Queue batch;
     for (auto at = waiting_.begin(); at != waiting_.end();) {
       const auto each = at++;
@@ -73,21 +69,19 @@ class SharedTask {
     return batch;
   }
 
-  void run() {
-    for (Queue batch = next_batch(); !batch.empty(); batch = next_batch()) {
-      const absl::StatusOr<Result> result = compute_(batch.front().first);
-      for (; !batch.empty(); batch.pop_front()) std::move(batch.front().second)(result);
-    }
+  base::Duration run_next_batch() {
+    Queue batch = next_batch();
+    if (batch.empty()) return base::Worker::kWhenWoken;
+    const absl::StatusOr<Result> result = compute_(batch.front().first);
+    for (; !batch.empty(); batch.pop_front()) std::move(batch.front().second)(result);
+    return base::Worker::kAtOnce;
   }
 
-  base::Threads& threads_;
-  const std::string thread_name_;
   const Compute compute_;
   base::Mutex mutex_;
-  std::condition_variable wake_;
   Queue waiting_ ABSL_GUARDED_BY(mutex_);
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  std::unique_ptr<base::Thread> thread_ ABSL_GUARDED_BY(mutex_);
+  base::Worker worker_;
 };
 
 }  // namespace keelson::diagnostics

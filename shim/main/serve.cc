@@ -369,7 +369,7 @@ absl::Status run_store(Startup& startup, const Runtime& runtime, const Lifecycle
   if (startup.flags().boolean("fair-scheduling")) context.scheduler = &scheduler;
   if (startup.flags().is_set("emulated-etcd-version"))
     context.status_version = startup.flags().text("emulated-etcd-version");
-  crypt::Control encryption(key_manager, runtime.threads, startup.encryption_warning);
+  crypt::Control encryption(key_manager, runtime.threads, runtime.clock, startup.encryption_warning);
   add_methods(front_end.methods, context, hub, encryption);
   concurrency::Services locks(front_end.methods, context, hub, runtime.threads);
   Operations operations({startup, runtime, *log, *store, sinks, hub, authenticator, key_manager,

@@ -28,52 +28,33 @@ Maintenance::Maintenance(const Environment& env, const Dependencies& deps)
                           [this] { return heartbeat_.write_if_due(*session_); }}) {}
 
 void Maintenance::start() {
-  thread_ = env_.threads.start("sql-maintain", [this] { run(); });
+  worker_.start();
   heartbeat_.start();
 }
 
 void Maintenance::serve(backends::LogListener& listener) {
   listener_ = &listener;
-  wake();
+  worker_.wake();
 }
 
 void Maintenance::stop() {
   heartbeat_.stop();  // first, or it could write the row again
-  {
-    const base::Lock lock(mutex_);
-    stopping_ = true;
-    wake_.notify_one();
-  }
-  thread_.reset();
+  const bool was_running = worker_.running();
+  worker_.stop();
+  if (was_running) remove_own_row();
   reclaimer_.fail(model::Error::kStopped);
 }
 
 void Maintenance::add_log_bytes(uint64_t bytes) {
-  if (checkpointer_.add_log_bytes(bytes)) wake();
+  if (checkpointer_.add_log_bytes(bytes)) worker_.wake();
 }
 
 void Maintenance::reclaim(base::Done<model::Error> done) {
   reclaimer_.request(std::move(done));
-  wake();
+  worker_.wake();
 }
 
-void Maintenance::wake() {
-  const base::Lock lock(mutex_);
-  woken_ = true;
-  wake_.notify_one();
-}
-
-void Maintenance::run() {
-  base::Lock lock(mutex_);
-  while (!stopping_) {
-    lock.unlock();
-    const base::Duration delay = run_round();
-    lock.lock();
-    lock.wait_for(wake_, delay, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-      return stopping_ || std::exchange(woken_, false);
-    });
-  }
-  lock.unlock();
+void Maintenance::remove_own_row() {
   if (deps_.registry.has_joined() && !has_connected_)
     session_ = env_.database.connect({}).value_or(nullptr);
   // If this fails, the row's heartbeat expires.

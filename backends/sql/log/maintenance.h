@@ -3,11 +3,10 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
 #include <string_view>
 
-#include "api/base/mutex.h"
+#include "api/base/worker.h"
 #include "backends/contract/log.h"
 #include "backends/sql/crypt/reencryption.h"
 #include "backends/sql/log/checkpointer.h"
@@ -45,12 +44,11 @@ class Maintenance {
   void measure(Session& session) { reclaimer_.measure(session); }
 
  private:
-  void run();
   // Returns the time until the next round.
   base::Duration run_round();
   absl::StatusOr<base::Duration> maintain(backends::LogListener& listener, std::string_view& task);
   void on_error(std::string_view task, const absl::Status& status);
-  void wake();
+  void remove_own_row();
 
   const Environment& env_;
   const Dependencies deps_;
@@ -65,11 +63,7 @@ class Maintenance {
   Repeated failures_;
   base::MonotonicTime next_measurement_, next_reencryption_;
 
-  base::Mutex mutex_;
-  std::condition_variable wake_;
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  bool woken_ ABSL_GUARDED_BY(mutex_) = false;
-  std::unique_ptr<base::Thread> thread_;
+  base::Worker worker_{env_.threads, "sql-maintain", [this] { return run_round(); }};
 };
 
 }  // namespace keelson::sql

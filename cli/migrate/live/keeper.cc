@@ -10,26 +10,12 @@ constexpr base::Duration kBetweenRounds = std::chrono::milliseconds(100);
 
 }  // namespace
 
-Keeper::~Keeper() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  to_.shut();
-  thread_.reset();
-}
-
 void Keeper::start(base::Threads& threads) {
-  thread_ = threads.start("follow-leases", [this] {
-    std::unique_lock lock(mutex_);
-    while (!stopping_) {
-      lock.unlock();
-      (void)round();  // what failed is due again
-      lock.lock();
-      wake_.wait_for(lock, kBetweenRounds, [&] { return stopping_; });
-    }
+  worker_.emplace(threads, "follow-leases", [this] {
+    round().IgnoreError();  // what failed is due again
+    return kBetweenRounds;
   });
+  worker_->start();
 }
 
 void Keeper::keep(LeaseId id, int64_t ttl) {

@@ -2,14 +2,13 @@
 // than a lease lives.
 #pragma once
 
-#include <condition_variable>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <vector>
+#include <optional>
 
 #include "api/base/clock.h"
-#include "api/base/threads.h"
+#include "api/base/worker.h"
 #include "cli/migrate/live/etcd_client.h"
 
 namespace keelson::migrate::live {
@@ -19,7 +18,7 @@ class Keeper {
  public:
   Keeper(model::Dial to, const base::Clock& clock) : to_(std::move(to)), clock_(clock) {}
   // Ends the thread, and a call that it waits for.
-  ~Keeper();
+  ~Keeper() { to_.shut(); }
 
   // A thread that does the rounds until the end.
   void start(base::Threads& threads);
@@ -42,10 +41,8 @@ class Keeper {
   EtcdClient to_;
   const base::Clock& clock_;
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
   std::map<LeaseId, Kept> kept_;
-  bool stopping_ = false;
-  std::unique_ptr<base::Thread> thread_;  // last: uses all above
+  std::optional<base::Worker> worker_;  // last: uses all above
 };
 
 }  // namespace keelson::migrate::live

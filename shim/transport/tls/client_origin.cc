@@ -94,15 +94,8 @@ std::string refusal(const std::string& address, const std::vector<std::string>& 
 
 }  // namespace
 
-ClientOrigins::~ClientOrigins() {
-  std::unique_ptr<base::Thread> thread;
-  {
-    const base::Lock lock(mutex_);
-    stopped_ = true;
-    thread = std::move(thread_);
-    changed_.notify_all();
-  }
-}
+ClientOrigins::ClientOrigins(base::Threads& threads, const base::Clock& clock)
+    : lookups_(threads, clock, {.name = "origins", .max_queued = kMostWaitingChecks}) {}
 
 std::optional<std::string> ClientOrigins::check(const X509* certificate, const std::string& peer,
                                                 Verdict later) {
@@ -111,27 +104,13 @@ std::optional<std::string> ClientOrigins::check(const X509* certificate, const s
   if (!places.addresses && places.names.empty()) return "";
   if (places.addresses && is_for_host(certificate, address)) return "";
   if (places.names.empty()) return "x509: certificate is not valid for " + address;
-  const base::Lock lock(mutex_);
-  if (questions_.size() >= kMostWaitingChecks) return "too many pending DNS lookups";
-  questions_.push_back({address, std::move(places.names), std::move(later)});
-  if (thread_ == nullptr) thread_ = threads_.start("origins", [this] { run(); });
-  changed_.notify_all();
+  const bool is_queued = lookups_.post(
+      [address, names = std::move(places.names), later = std::move(later)](base::JobStatus status) {
+        if (status != base::JobStatus::kRun) return;
+        later(is_there(address, names) ? "" : refusal(address, names));
+      });
+  if (!is_queued) return "too many pending DNS lookups";
   return std::nullopt;
-}
-
-void ClientOrigins::run() {
-  for (;;) {
-    Question question;
-    {
-      base::Lock lock(mutex_);
-      while (questions_.empty() && !stopped_) lock.wait(changed_);
-      if (stopped_) return;
-      question = std::move(questions_.front());
-      questions_.pop_front();
-    }
-    const bool there = is_there(question.address, question.names);
-    question.verdict(there ? "" : refusal(question.address, question.names));
-  }
 }
 
 }  // namespace keelson::transport

@@ -6,6 +6,8 @@ namespace keelson::crypt {
 
 namespace {
 
+constexpr size_t kMaxWaitingRequests = 2;  // each reads all stored data
+
 using ReportOrError = absl::StatusOr<model::EncryptionReport>;
 
 int64_t count_of(const CountsBySeed& counts, SeedId seed, int64_t ValueCount::*field) {
@@ -40,24 +42,17 @@ ReportOrError make_report(const absl::StatusOr<KeyStatus>& key_status, bool enab
 
 }  // namespace
 
+Control::Control(KeyManager& key_manager, base::Threads& threads, const base::Clock& clock,
+                 std::string warning)
+    : key_manager_(key_manager),
+      warning_(std::move(warning)),
+      requests_(threads, clock, {.name = "encryption", .max_queued = kMaxWaitingRequests}) {}
+
 template <class Response>
 void Control::run_async(base::Done<Response> done, std::function<Response()> work) {
-  base::Lock lock(mutex_);
-  if (busy_ || stopped_) {
-    lock.unlock();
-    return std::move(done)(
-        absl::UnavailableError("another encryption request is in progress; retry later"));
-  }
-  busy_ = true;
-  thread_.reset();  // joins the previous thread, which has finished its work
-  auto callback = std::make_shared<base::Done<Response>>(std::move(done));
-  thread_ = threads_.start("encryption", [this, callback, work = std::move(work)] {
-    Response response = work();
-    {
-      base::Lock finish_lock(mutex_);
-      busy_ = false;
-    }
-    std::move (*callback)(std::move(response));
+  requests_.post([done = std::move(done), work = std::move(work)](base::JobStatus status) mutable {
+    if (status == base::JobStatus::kRun) return std::move(done)(work());
+    std::move(done)(absl::UnavailableError("another encryption request is in progress; retry later"));
   });
 }
 
@@ -75,16 +70,6 @@ void Control::verify(base::Done<ReportOrError> done) {
 
 void Control::rotate(base::Done<absl::Status> done) {
   run_async<absl::Status>(std::move(done), [this] { return key_manager_.rotate(); });
-}
-
-void Control::stop() {
-  std::unique_ptr<base::Thread> last;
-  {
-    base::Lock lock(mutex_);
-    stopped_ = true;
-    last = std::move(thread_);
-  }
-  last.reset();
 }
 
 }  // namespace keelson::crypt

@@ -369,23 +369,11 @@ void KeyManager::start(base::Threads& threads) {
 }
 
 void KeyManager::run() {
-  base::Lock lock(mutex_);
-  while (!stopping_) {
-    const auto stopping = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; };
-    if (lock.wait_for(wake_, std::min(options_.poll_interval, kms_.time_until_poll()), stopping))
-      return;
-    lock.unlock();
-    poll();
-    lock.lock();
-  }
+  while (waiter_.sleep(std::min(options_.poll_interval, kms_.time_until_poll()))) poll();
 }
 
 void KeyManager::stop() {
-  {
-    base::Lock lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
+  waiter_.stop();
   kms_.shutdown();
   thread_.reset();
 }

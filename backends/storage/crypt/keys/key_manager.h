@@ -3,7 +3,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <memory>
 #include <string>
 
@@ -20,6 +19,7 @@
 #include "backends/storage/crypt/keys/keys.h"
 #include "backends/storage/crypt/keys/reconcile.h"
 #include "backends/storage/crypt/kms/kms_monitor.h"
+#include "api/base/waiter.h"
 
 namespace keelson::crypt {
 
@@ -160,8 +160,7 @@ class KeyManager {
   std::string progress_ ABSL_GUARDED_BY(mutex_);
   absl::Status amend_status_ ABSL_GUARDED_BY(mutex_);  // of the last amend()
   absl::Status poll_status_ ABSL_GUARDED_BY(mutex_);
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  std::condition_variable wake_;
+  base::Waiter waiter_;
   std::unique_ptr<base::Thread> thread_;
 };
 
