@@ -16,7 +16,7 @@ constexpr std::string_view kMinClusterVersion = "3.0.0";
 
 // etcd before 2.1 did not send version headers.
 std::optional<base::Version> version_header(const base::Metadata& headers, std::string_view name) {
-  const std::string_view text = header(headers, name);
+  const std::string_view text = base::header(headers, name);
   return text.empty() ? base::Version{2, 0} : base::parse_version(text);
 }
 
@@ -36,12 +36,6 @@ std::vector<std::string> split_urls(std::string_view text) {
   return absl::StrSplit(std::string(text), ',');
 }
 
-std::string_view header(const base::Metadata& headers, std::string_view name) {
-  const auto found =
-      std::find_if(headers.begin(), headers.end(), [&](const auto& h) { return h.first == name; });
-  return found == headers.end() ? std::string_view() : found->second;
-}
-
 std::string compatibility_error(const base::Metadata& headers, ClusterId cluster) {
   const std::optional<base::Version> peer_version = version_header(headers, "x-server-version");
   const std::optional<base::Version> peer_minimum =
@@ -49,7 +43,7 @@ std::string compatibility_error(const base::Metadata& headers, ClusterId cluster
   if (!peer_version || !peer_minimum || *peer_version < base::parse_version(kMinClusterVersion) ||
       *peer_minimum > base::parse_version(base::kEtcdVersion))
     return "incompatible version";
-  if (header(headers, "x-etcd-cluster-id") != base::hex_id(cluster.value()))
+  if (base::header(headers, "x-etcd-cluster-id") != base::hex_id(cluster.value()))
     return "cluster ID mismatch";
   return "";
 }

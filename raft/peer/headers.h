@@ -28,8 +28,6 @@ struct Identity {
 base::Metadata identity_headers(const Identity& identity);
 // Splits the value of "x-peerurls".
 std::vector<std::string> split_urls(std::string_view text);
-// Returns the first value of a header, or "" if it is absent. `name` must be in lower case.
-std::string_view header(const base::Metadata& headers, std::string_view name);
 // Checks the sender's versions and cluster ID. Returns etcd's text for the 412 response, or "" if
 // they are compatible.
 std::string compatibility_error(const base::Metadata& headers, ClusterId cluster);

@@ -46,9 +46,7 @@ class InfoEndpoints {
       (this->*endpoint)(respond);
       return true;
     }
-    base::HttpResponse response = text_response(405, "Method Not Allowed");
-    response.headers.emplace_back("allow", "GET");
-    respond(std::move(response));
+    respond(base::method_not_allowed("GET"));
     return true;
   }
 

@@ -85,26 +85,24 @@ base::HttpStreamHandler RaftHandlers::route(const base::HttpRequest& head) {
 bool RaftHandlers::reject_if_invalid(const base::HttpRequest& head, std::string_view method,
                                      base::HttpAnswer& responder) {
   if (head.method != method) {
-    base::HttpResponse response = text_response(405, "Method Not Allowed");
-    response.headers.emplace_back("allow", method);
-    responder.respond(std::move(response));
+    responder.respond(base::method_not_allowed(method));
     responder.finish();
     return true;
   }
   const std::string error = compatibility_error(head.headers, context_.identity.cluster);
   if (error.empty()) return false;
   KEELSON_LOG(context_.logger, kWarn, "rejected a request from an incompatible peer",
-              {"error", error}, {"remote-peer-id", header(head.headers, "x-server-from")},
-              {"remote-peer-server-version", header(head.headers, "x-server-version")},
-              {"remote-peer-cluster-id", header(head.headers, "x-etcd-cluster-id")});
+              {"error", error}, {"remote-peer-id", base::header(head.headers, "x-server-from")},
+              {"remote-peer-server-version", base::header(head.headers, "x-server-version")},
+              {"remote-peer-cluster-id", base::header(head.headers, "x-etcd-cluster-id")});
   send_response(responder, context_.identity.cluster, 412, error);
   return true;
 }
 
 // The sender may be a member that is not in the local configuration yet.
 void RaftHandlers::register_sender(const base::HttpRequest& head) {
-  const std::optional<MemberId> from = parse_id(header(head.headers, "x-server-from"));
-  const std::string_view urls = header(head.headers, "x-peerurls");
+  const std::optional<MemberId> from = parse_id(base::header(head.headers, "x-server-from"));
+  const std::string_view urls = base::header(head.headers, "x-peerurls");
   if (!from || urls.empty() || *from == context_.identity.self || context_.filter.removed(*from))
     return;
   peers_.add_provisional(*from, split_urls(urls));
@@ -147,9 +145,9 @@ RaftHandlers::Receiver RaftHandlers::handle_stream(const base::HttpRequest& head
     register_sender(head);
     return reject(404, "error sender not found");
   }
-  if (header(head.headers, "x-raft-to") != base::hex_id(context_.identity.self.value()))
+  if (base::header(head.headers, "x-raft-to") != base::hex_id(context_.identity.self.value()))
     return reject(412, "to field mismatch");
-  return peer->attach(kind, responder, header(head.headers, kTermBoundHeader) == "true");
+  return peer->attach(kind, responder, base::header(head.headers, kTermBoundHeader) == "true");
 }
 
 }  // namespace keelson::peer

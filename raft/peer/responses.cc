@@ -8,9 +8,7 @@
 namespace keelson::peer {
 
 base::HttpResponse text_response(int status, std::string_view text) {
-  return {status,
-          {{"content-type", "text/plain; charset=utf-8"}, {"x-content-type-options", "nosniff"}},
-          std::string(text) + "\n"};
+  return base::text_response(status, std::string(text) + "\n");
 }
 
 void send_response(base::HttpAnswer& responder, ClusterId cluster, int status,

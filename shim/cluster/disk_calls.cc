@@ -57,11 +57,11 @@ base::HttpHandler disk_pages(ClusterId cluster, node::Inbound& inbound, base::Ht
       return others(std::move(request), std::move(respond));
     if (request.method != (asks_for_work ? "POST" : "GET"))
       return respond(peer::text_response(405, "Method Not Allowed"));
-    if (peer::header(request.headers, kClusterHeader) != base::hex_id(cluster.value()))
+    if (base::header(request.headers, kClusterHeader) != base::hex_id(cluster.value()))
       return respond(peer::text_response(412, "cluster ID mismatch"));
     if (!asks_for_work) return respond(report_response(inbound.disk_report()));
     const std::optional<MemberId> member =
-        peer::parse_id(peer::header(request.headers, kMemberHeader));
+        peer::parse_id(base::header(request.headers, kMemberHeader));
     uint64_t number = 0;
     if (!member || !absl::SimpleAtoi(request.body, &number))
       return respond(peer::text_response(400, "the member ID, the index or the term is malformed"));
@@ -85,15 +85,15 @@ void ask_about_disk(const peer::Client& client, const backends::Identity& self,
         if (absl::Status status = status_of(result); !status.ok()) return std::move(done)(status);
         const base::Metadata& headers = result.response.headers;
         size_t voters = 0;
-        if (!absl::SimpleAtoi(std::string(peer::header(headers, kConnectedVoters)), &voters))
+        if (!absl::SimpleAtoi(std::string(base::header(headers, kConnectedVoters)), &voters))
           voters = 0;
         std::move(done)(node::DiskReport{
-            .member = peer::parse_id(peer::header(headers, kMemberHeader)).value_or(MemberId()),
-            .intact = peer::header(headers, kIntact) == "true",
-            .has_spare_room = peer::header(headers, kSpareRoom) == "true",
-            .leads = peer::header(headers, kLeads) == "true",
+            .member = peer::parse_id(base::header(headers, kMemberHeader)).value_or(MemberId()),
+            .intact = base::header(headers, kIntact) == "true",
+            .has_spare_room = base::header(headers, kSpareRoom) == "true",
+            .leads = base::header(headers, kLeads) == "true",
             .connected_voters = voters,
-            .blocked = peer::header(headers, kBlocked) == "true"});
+            .blocked = base::header(headers, kBlocked) == "true"});
       });
 }
 

@@ -73,7 +73,7 @@ PeerHash read_answer(const base::HttpResult& result) {
   out.hash = number<uint32_t>(answer, "hash");
   out.compact_revision = number<Revision>(answer, "compact_revision");
   out.hash_revision = number<Revision>(answer, "hash_revision");
-  out.auth_summary = peer::header(result.response.headers, kAuthSummary);
+  out.auth_summary = base::header(result.response.headers, kAuthSummary);
   return out;
 }
 
@@ -89,13 +89,9 @@ base::HttpHandler hash_page(model::Store& store, model::Cluster& cluster,
                             base::HttpHandler others) {
   return [&store, &cluster, others = std::move(others)](base::HttpRequest request, auto respond) {
     if (request.path != kPath) return others(std::move(request), std::move(respond));
-    if (request.method != "GET") {
-      base::HttpResponse refusal = peer::text_response(405, "Method Not Allowed");
-      refusal.headers.emplace_back("allow", "GET");
-      return respond(std::move(refusal));
-    }
+    if (request.method != "GET") return respond(base::method_not_allowed("GET"));
     const std::string id = base::hex_id(cluster.cluster_id().value());
-    const std::string_view theirs = peer::header(request.headers, kCluster);
+    const std::string_view theirs = base::header(request.headers, kCluster);
     if (!theirs.empty() && theirs != id) {
       return respond(peer::text_response(412, "cluster ID mismatch"));
     }

@@ -25,13 +25,13 @@ constexpr char kEmpty[] = "empty", kRecovering[] = "recovering";
 absl::StatusOr<native::PeerReport> parse_report(const base::HttpResult& result) {
   if (!result.error.empty()) return absl::UnavailableError(result.error);
   const base::HttpResponse& response = result.response;
-  if (const std::string_view state = peer::header(response.headers, kStateHeader); !state.empty()) {
+  if (const std::string_view state = base::header(response.headers, kStateHeader); !state.empty()) {
     return native::PeerReport{state == kEmpty ? State::kEmpty : State::kRecovering, {}, {}};
   }
   if (response.status != 200)
     return absl::UnavailableError("status " + std::to_string(response.status));
   const std::optional<MemberId> cluster =
-      peer::parse_id(peer::header(response.headers, "x-etcd-cluster-id"));
+      peer::parse_id(base::header(response.headers, "x-etcd-cluster-id"));
   // Copying and dump() recurse, so deeper values are dropped. A member's URLs are at depth 3.
   const auto shallow = [](int depth, auto, const auto&) { return depth <= 4; };
   const nlohmann::ordered_json list = nlohmann::ordered_json::parse(response.body, shallow, false);
@@ -72,7 +72,7 @@ PeerReports fetch_peer_reports(base::HttpClient& client, const std::vector<model
     }
     if (!report.ok()) continue;
     out.reports[urls[i].first] = *std::move(report);
-    if (!peer::header((*results)[i].response.headers, kEncryptsHeader).empty())
+    if (!base::header((*results)[i].response.headers, kEncryptsHeader).empty())
       out.encrypting_url = urls[i].second;
   }
   return out;

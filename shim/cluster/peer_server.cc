@@ -109,7 +109,7 @@ PeerServer::PeerServer(const Options& options, const base::Runtime& runtime)
   const auto pages = [this](base::HttpRequest request, auto respond) {
     if (connected_ && inbound_->has_state())
       return serve_page(std::move(request), std::move(respond));
-    if (const auto id = peer::parse_id(peer::header(request.headers, "x-raft-to")))
+    if (const auto id = peer::parse_id(base::header(request.headers, "x-raft-to")))
       dialled_as_ = id->value();
     base::HttpResponse response = starting_response(options_.initialized);
     // The keys are not loaded yet, so a member of a new cluster can only tell its flags.

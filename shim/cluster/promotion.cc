@@ -64,11 +64,7 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
     if (!request.path.starts_with(kPromotePath)) {
       return respond(peer::text_response(404, "404 page not found"));
     }
-    if (request.method != "POST") {
-      base::HttpResponse refusal = peer::text_response(405, "Method Not Allowed");
-      refusal.headers.emplace_back("allow", "POST");
-      return respond(std::move(refusal));
-    }
+    if (request.method != "POST") return respond(base::method_not_allowed("POST"));
     const std::string id = request.path.substr(kPromotePath.size());
     model::MembershipChange change;
     change.kind = model::MembershipChange::Kind::kPromote;
@@ -93,7 +89,7 @@ base::HttpHandler promotion_handler(model::Store& store, model::Cluster& cluster
     };
     if (!store.auth_required()) return promote(Error::kNone);
     if (!check) return promote(Error::kPermissionDenied);
-    check(std::string(peer::header(request.headers, "authorization")), std::move(promote));
+    check(std::string(base::header(request.headers, "authorization")), std::move(promote));
   };
 }
 

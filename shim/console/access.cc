@@ -14,7 +14,7 @@ constexpr base::Duration kCatchUpTimeout = std::chrono::seconds(2);
 
 std::optional<std::string_view> token_of(const base::HttpRequest& request) {
   constexpr std::string_view kScheme = "Bearer ";
-  std::optional<std::string_view> token = find_header(request, "authorization");
+  std::optional<std::string_view> token = base::find_header(request.headers, "authorization");
   if (token && token->starts_with(kScheme)) token->remove_prefix(kScheme.size());
   return token;
 }
@@ -78,7 +78,7 @@ void Access::check(const base::HttpRequest& request, Trust trust, Content conten
 
 JsonOrError Access::log_in(const base::HttpRequest& request, const base::Waiter& waiter) {
   // Another site's form cannot send this type.
-  if (!find_header(request, "content-type").value_or("").starts_with("application/json"))
+  if (!base::header(request.headers, "content-type").starts_with("application/json"))
     return absl::InvalidArgumentError("the content type must be application/json");
   Json body = Json::parse(request.body, nullptr, false);
   if (!body.is_object() || !body["user"].is_string() || !body["password"].is_string())

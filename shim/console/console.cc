@@ -82,7 +82,7 @@ base::HttpResponse asset_response(std::string_view path) {
 // The browser would not let another site read the response, but it would send the certificate and
 // make the server do the work.
 bool is_from_other_site(const base::HttpRequest& request) {
-  const std::string_view site = find_header(request, "sec-fetch-site").value_or("none");
+  const std::string_view site = base::find_header(request.headers, "sec-fetch-site").value_or("none");
   return site != "none" && site != "same-origin";
 }
 
@@ -140,7 +140,7 @@ class Router final : public Console {
   }
 
   void serve(base::HttpRequest request, Trust trust, Respond respond) {
-    if (!hosts_.allows(find_header(request, "host").value_or(""))) {
+    if (!hosts_.allows(base::header(request.headers, "host"))) {
       return respond(error_response(
           421, "the console is not served under this host name; add it to --host-whitelist"));
     }

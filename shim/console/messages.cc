@@ -46,14 +46,6 @@ base::HttpResponse serialize(int status, const Json& body) {
 
 }  // namespace
 
-std::optional<std::string_view> find_header(const base::HttpRequest& request,
-                                            std::string_view name) {
-  for (const auto& [key, value] : request.headers) {
-    if (key == name) return value;
-  }
-  return std::nullopt;
-}
-
 absl::StatusOr<std::string> key_parameter(const http::Query& query, std::string_view name) {
   const std::string text = query.first(name);
   std::string key;

@@ -17,10 +17,6 @@ namespace keelson::console {
 using Json = nlohmann::json;
 using JsonOrError = absl::StatusOr<Json>;
 
-// The first header of this lower-case name. The result points into `request`.
-std::optional<std::string_view> find_header(const base::HttpRequest& request,
-                                            std::string_view name);
-
 // The bytes of a parameter that is written as diagnostics::printable() writes keys; "" if absent.
 // InvalidArgument for any other use of a backslash.
 absl::StatusOr<std::string> key_parameter(const http::Query& query, std::string_view name);

@@ -49,13 +49,6 @@ bool is_printable(std::string_view text) {
 
 }  // namespace
 
-std::string_view find_header(const base::Metadata& headers, std::string_view name) {
-  for (const auto& [key, value] : headers) {
-    if (key == name) return value;
-  }
-  return {};
-}
-
 absl::StatusOr<CallHead> make_call_head(const base::HttpRequest& request, base::MonotonicTime now) {
   constexpr std::string_view kPrefix = "grpc-metadata-";
   CallHead head{{{"grpcgateway-accept", "*/*"}}, {request.peer.address, request.peer.tls, ""}, {}};
@@ -72,7 +65,7 @@ absl::StatusOr<CallHead> make_call_head(const base::HttpRequest& request, base::
       head.metadata.emplace_back(name.substr(kPrefix.size()), value);
     }
   }
-  const std::string_view text = find_header(request.headers, "grpc-timeout");
+  const std::string_view text = base::header(request.headers, "grpc-timeout");
   if (text.empty()) return head;
   std::string error;
   const std::optional<base::Duration> timeout = transport::parse_timeout(text, error);

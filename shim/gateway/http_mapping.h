@@ -11,9 +11,6 @@
 
 namespace keelson::gateway {
 
-// The first value, or "". `name` is in lower case.
-std::string_view find_header(const base::Metadata& headers, std::string_view name);
-
 struct CallHead {
   // Always has grpcgateway-accept, by which etcd's services recognize the gateway.
   base::Metadata metadata;

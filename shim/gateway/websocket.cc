@@ -129,14 +129,14 @@ bool header_lists(const base::HttpRequest& request, std::string_view name, std::
 }
 
 bool has_body(const base::HttpRequest& request) {
-  const std::string_view length = find_header(request.headers, "content-length");
+  const std::string_view length = base::header(request.headers, "content-length");
   return (!length.empty() && length != "0") ||
          header_lists(request, "transfer-encoding", "chunked");
 }
 
 base::HttpResponse handshake_error(int status) {
   base::HttpResponse response =
-      transport::text_response(status, std::string(transport::reason_phrase(status)) + "\n");
+      base::text_response(status, std::string(transport::reason_phrase(status)) + "\n");
   response.headers.emplace_back("sec-websocket-version", "13");
   return response;
 }
@@ -150,7 +150,7 @@ bool is_websocket_upgrade(const base::HttpRequest& request) {
 
 base::HttpResponse websocket_handshake(const base::HttpRequest& request, base::Digests& digests) {
   if (request.method != "GET") return handshake_error(405);
-  const std::string key(find_header(request.headers, "sec-websocket-key"));
+  const std::string key(base::header(request.headers, "sec-websocket-key"));
   std::string nonce;
   if (!header_lists(request, "sec-websocket-version", "13") || has_body(request) ||
       !absl::Base64Unescape(key, &nonce) || nonce.size() != 16) {
@@ -160,21 +160,21 @@ base::HttpResponse websocket_handshake(const base::HttpRequest& request, base::D
   base::HttpResponse response{101, {{"upgrade", "websocket"}}, ""};
   response.headers.emplace_back("sec-websocket-accept",
                                 absl::Base64Escape({hash.data(), hash.size()}));
-  if (find_header(request.headers, "sec-websocket-protocol").starts_with("Bearer")) {
+  if (base::header(request.headers, "sec-websocket-protocol").starts_with("Bearer")) {
     response.headers.emplace_back("sec-websocket-protocol", "Bearer");
   }
   return response;
 }
 
 std::string websocket_token(const base::HttpRequest& request) {
-  const std::string cookies(find_header(request.headers, "cookie"));
+  const std::string cookies(base::header(request.headers, "cookie"));
   for (absl::string_view cookie : absl::StrSplit(cookies, ';')) {
     cookie = absl::StripAsciiWhitespace(cookie);
     if (!absl::ConsumePrefix(&cookie, "token=")) continue;
     return std::string(absl::StripSuffix(absl::StripPrefix(cookie, "\""), "\""));
   }
   constexpr std::string_view kBearer = "Bearer,";
-  const std::string_view protocols = find_header(request.headers, "sec-websocket-protocol");
+  const std::string_view protocols = base::header(request.headers, "sec-websocket-protocol");
   const size_t at = protocols.find(kBearer);
   if (at == std::string_view::npos) return "";
   return std::string(base::trim(protocols.substr(at + kBearer.size())));

@@ -9,12 +9,6 @@
 namespace keelson::http {
 
 namespace {
-transport::HttpResponse text(int status, std::string body) {
-  return {status,
-          {{"content-type", "text/plain; charset=utf-8"}, {"x-content-type-options", "nosniff"}},
-          std::move(body)};
-}
-
 bool has_alarm(model::StoreHealth& store, model::AlarmType type) {
   for (const model::AlarmMember& alarm : store.status().alarms) {
     if (alarm.type == type) return true;
@@ -44,17 +38,17 @@ std::string alarm_reason(model::StoreHealth& store, const std::vector<std::strin
 }
 
 transport::HttpResponse health_response(const std::string& reason) {
-  if (!reason.empty()) return text(503, R"({"health":"false","reason":")" + reason + "\"}\n");
+  if (!reason.empty()) return base::text_response(503, R"({"health":"false","reason":")" + reason + "\"}\n");
   return {200, {{"content-type", "text/plain; charset=utf-8"}}, R"({"health":"true","reason":""})"};
 }
 }  // namespace
 
 transport::HttpResponse while_starting(std::string_view path, const Query& query) {
-  if (path == "/livez" || path == "/livez/serializable_read") return text(200, "ok\n");
+  if (path == "/livez" || path == "/livez/serializable_read") return base::text_response(200, "ok\n");
   // The serializable form is the liveness probe of older kubeadm manifests.
   if (path == "/health")
     return health_response(query.first("serializable") == "true" ? "" : "STARTING");
-  return text(503, "the server is starting; see its log for progress\n");
+  return base::text_response(503, "the server is starting; see its log for progress\n");
 }
 
 Health::Health(model::StoreHealth& store, base::Logger& logger, base::Registry& metrics,
@@ -164,7 +158,7 @@ void Health::run(const std::string& type, const std::vector<Named>& checks, std:
     if (state->single ? named.name == only : !skipped) chosen.push_back(&named);
   }
   if (state->single && chosen.empty()) {
-    state->respond(text(404, "404 page not found\n"));
+    state->respond(base::text_response(404, "404 page not found\n"));
     return;
   }
   state->failures.resize(chosen.size());
@@ -200,11 +194,11 @@ void Health::finish(const Run& run) {
     if (!fault.empty()) lines += "[!]encryption_config warning: " + fault + "\n";
   }
   if (ok) {
-    run.respond(text(200, (run.verbose ? lines : "") + "ok\n"));
+    run.respond(base::text_response(200, (run.verbose ? lines : "") + "ok\n"));
     return;
   }
   KEELSON_LOG(logger_, kWarn, "Health check error", {"path", "/" + run.type}, {"reason", lines});
-  run.respond(text(503, lines + "\n"));
+  run.respond(base::text_response(503, lines + "\n"));
 }
 
 void Health::livez(std::string_view check, const Query& query, Respond respond) {

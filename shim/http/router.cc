@@ -20,14 +20,8 @@ namespace {
 using transport::HttpRequest;
 using transport::HttpResponse;
 
-HttpResponse plain(int status, std::string body) {
-  return {status,
-          {{"content-type", "text/plain; charset=utf-8"}, {"x-content-type-options", "nosniff"}},
-          std::move(body)};
-}
-
 HttpResponse not_found() {
-  return plain(404, "404 page not found\n");
+  return base::text_response(404, "404 page not found\n");
 }
 
 bool contains(const std::vector<std::string>& list, std::string_view item) {
@@ -37,13 +31,6 @@ bool contains(const std::vector<std::string>& list, std::string_view item) {
 // A probe itself or one of its single checks.
 bool is_probe(std::string_view path, std::string_view probe) {
   return path.starts_with(probe) && (path.size() == probe.size() || path[probe.size()] == '/');
-}
-
-std::string header(const HttpRequest& request, std::string_view name) {
-  for (const auto& [key, value] : request.headers) {
-    if (key == name) return value;
-  }
-  return "";
 }
 
 // "host:port" or "[::1]:port" without the port.
@@ -100,11 +87,11 @@ class Router {
 
   void serve_client(HttpRequest request, Respond respond) {
     if (!host_allowed(request)) {
-      respond(plain(421, "unrecognized Host \"" + header(request, "host") +
+      respond(base::text_response(421, "unrecognized Host \"" + std::string(base::header(request.headers, "host")) +
                              "\": it is not in --host-whitelist\n"));
       return;
     }
-    Respond with_cors = [this, origin = header(request, "origin"),
+    Respond with_cors = [this, origin = std::string(base::header(request.headers, "origin")),
                          respond = std::move(respond)](HttpResponse response) {
       add_cors(origin, response.headers);
       respond(std::move(response));
@@ -125,7 +112,7 @@ class Router {
     }
     return [this](HttpRequest request, std::shared_ptr<base::HttpAnswer> response) {
       base::Metadata cors;
-      add_cors(header(request, "origin"), cors);
+      add_cors(std::string(base::header(request.headers, "origin")), cors);
       return options_.gateway(std::move(request), std::move(cors), std::move(response));
     };
   }
@@ -154,7 +141,7 @@ class Router {
       return {307, {{"location", std::move(path)}}, ""};
     }
     if (ready_ && has_ignored_common_name(request)) {
-      return plain(400,
+      return base::text_response(400,
                    "CommonName of client sending a request against gateway will be ignored and not "
                    "used as expected\n");
     }
@@ -166,7 +153,7 @@ class Router {
   bool host_allowed(const HttpRequest& request) const {
     if (request.peer.tls || options_.host_whitelist.empty()) return true;
     if (contains(options_.host_whitelist, "*")) return true;
-    return contains(options_.host_whitelist, host_only(header(request, "host")));
+    return contains(options_.host_whitelist, host_only(std::string(base::header(request.headers, "host"))));
   }
 
   void add_cors(const std::string& origin, base::Metadata& headers) const {
@@ -191,9 +178,7 @@ class Router {
     if (!known(path)) {
       respond(not_found());
     } else if (request.method != "GET") {
-      HttpResponse response = plain(405, "Method Not Allowed\n");
-      response.headers.emplace_back("allow", "GET");
-      respond(std::move(response));
+      respond(base::method_not_allowed("GET"));
     } else {
       get(path, Query(request.query), std::move(respond));
     }
@@ -211,7 +196,7 @@ class Router {
         {{"content-type", "text/plain; version=0.0.4; charset=utf-8; escaping=underscores"},
          {"vary", "Accept-Encoding"}},
         metrics_.text()};
-    if (prefers_gzip(header(request, "accept-encoding"))) {
+    if (prefers_gzip(base::header(request.headers, "accept-encoding"))) {
       response.headers.emplace_back("content-encoding", "gzip");
       response.body = gzip(response.body);
     }

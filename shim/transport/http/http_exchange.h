@@ -37,9 +37,6 @@ class HttpExchange final : public InboxItem, public std::enable_shared_from_this
 // Largest body of a plain HTTP request.
 size_t max_body_bytes(const ServerOptions& options);
 
-// A small answer of the transport itself.
-HttpResponse text_response(int status, std::string text);
-
 // Statuses whose answers have no body, nor a length of one (RFC 9110 6.4.1).
 inline bool has_no_body(int status) {
   return status < 200 || status == 204 || status == 304;

@@ -106,7 +106,7 @@ void Http1Session::advance() {
 void Http1Session::refuse(int status, std::string text) {
   last_ = true;
   in_.clear();
-  answer(text_response(status, std::move(text)));
+  answer(base::text_response(status, std::move(text)));
 }
 
 // Accounts for the body, with all connections' unfinished messages. False: it is too much.
@@ -199,7 +199,7 @@ void Http1Session::end_calls(const Status& status) {
   if (stream_ != nullptr) return fail_stream(503, status.message);
   last_ = true;
   exchange_->let_go();
-  answer(text_response(503, status.message + "\n"));
+  answer(base::text_response(503, status.message + "\n"));
 }
 
 void Http1Session::on_lost() {

@@ -28,7 +28,7 @@ void H2Http::on_data(std::string_view bytes, bool last) {
   if (!last && size <= max_body_) session->requests().want(*this, max_body_ + 1 - size);
   const bool fits = session->requests().hold(static_cast<ssize_t>(bytes.size()));
   held_ += bytes.size();
-  if (!fits || size > max_body_) answer(text_response(413, "body too large\n"));
+  if (!fits || size > max_body_) answer(base::text_response(413, "body too large\n"));
 }
 
 void H2Http::on_remote_end() {

@@ -89,8 +89,8 @@ TEST_F(Requests, FromANewerVersion) {
       member_.client(), with(ask("GET", "/raft/stream/message/1"), "x-server-version", "3.9.1"));
   ASSERT_TRUE(end->wait([&] { return end->count >= 10; })) << "no heartbeat";
   EXPECT_EQ(end->head.status, 200);
-  EXPECT_EQ(header(end->head.headers, "x-server-version"), base::kEtcdVersion);
-  EXPECT_EQ(header(end->head.headers, "x-etcd-cluster-id"), "c1");
+  EXPECT_EQ(base::header(end->head.headers, "x-server-version"), base::kEtcdVersion);
+  EXPECT_EQ(base::header(end->head.headers, "x-etcd-cluster-id"), "c1");
   end->sender->cancel();
   EXPECT_TRUE(end->wait_end());
 }

@@ -80,7 +80,7 @@ TEST(Http1, UnfinishedBodiesAreBoundedTogether) {
     clients.push_back(std::make_unique<RawClient>(server->port()));
     clients.back()->write(part);
   }
-  EXPECT_EQ(status_of(clients[5]->read_until("\r\n")), "HTTP/1.1 413 Request Entity Too Large");
+  EXPECT_EQ(status_of(clients[5]->read_until("\r\n")), "HTTP/1.1 413 Payload Too Large");
   // What others held comes free with their answers.
   for (int i = 0; i < 5; ++i) {
     clients[i]->write("e");
@@ -114,7 +114,7 @@ TEST(Http1, ChunkedBodies) {
   EXPECT_EQ(status_of(talk(*server, head + "x\r\n")), "HTTP/1.1 400 Bad Request");
   EXPECT_EQ(status_of(talk(*server, head + "3\r\nabcd\r\n0\r\n\r\n")), "HTTP/1.1 400 Bad Request");
   EXPECT_EQ(status_of(talk(*server, head + "FFFFFFFFFFFFFFF\r\n")),
-            "HTTP/1.1 413 Request Entity Too Large");
+            "HTTP/1.1 413 Payload Too Large");
 }
 
 TEST(Http1, HeadHasTheLengthButNoBody) {
