@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "api/base/check.h"
+#include "absl/strings/str_replace.h"
 
 namespace keelson::base {
 
@@ -30,20 +31,6 @@ void append_number(std::string& out, double v) {
   out.append(buffer, end);
 }
 
-void append_escaped(std::string& out, std::string_view text, bool quotes) {
-  for (char c : text) {
-    if (c == '\\') {
-      out.append("\\\\");
-    } else if (c == '\n') {
-      out.append("\\n");
-    } else if (c == '"' && quotes) {
-      out.append("\\\"");
-    } else {
-      out.push_back(c);
-    }
-  }
-}
-
 // {a="x",b="y"}, with `le` as the last label of a histogram's bucket; nothing without labels.
 void append_labels(std::string& out, const Labels& labels, std::string_view le = {}) {
   if (labels.empty() && le.empty()) return;
@@ -53,7 +40,7 @@ void append_labels(std::string& out, const Labels& labels, std::string_view le =
     if (!first) out.push_back(',');
     first = false;
     out.append(name).append("=\"");
-    append_escaped(out, value, true);
+    out += absl::StrReplaceAll(std::string(value), {{"\\", "\\\\"}, {"\n", "\\n"}, {"\"", "\\\""}});
     out.push_back('"');
   };
   for (const auto& [name, value] : labels) one(name, value);
@@ -208,19 +195,12 @@ Histogram& Registry::histogram(std::string_view name, std::string_view help,
 }
 
 void Registry::computed(std::string_view name, std::string_view help, bool as_counter,
-                        std::function<double()> read, Labels labels) {
+                        std::function<double()> read, Vital vital) {
   const Lock lock(mutex_);
   Series& series =
-      add(name, help, as_counter ? Type::kCounter : Type::kGauge, std::move(labels), {});
+      add(name, help, as_counter ? Type::kCounter : Type::kGauge, {}, vital);
   KEELSON_CHECK(!series.read && !series.counter && !series.gauge, "one way to read a series");
   series.read = std::move(read);
-}
-
-void Registry::computed_gauge(std::string_view name, std::string_view help,
-                              std::function<double()> read, Vital vital) {
-  computed(name, help, false, std::move(read));
-  const Lock lock(mutex_);
-  add(name, help, Type::kGauge, {}, vital);
 }
 
 void Registry::computed_family(std::string_view name, std::string_view help,
@@ -252,7 +232,7 @@ void Registry::show(const std::string& name, const Family& family, std::string& 
   if (samples.empty() && family.series.empty()) return;
   static constexpr std::string_view kTypes[] = {"counter", "gauge", "histogram"};
   out.append("# HELP ").append(name).push_back(' ');
-  append_escaped(out, family.help, false);
+  out += absl::StrReplaceAll(family.help, {{"\\", "\\\\"}, {"\n", "\\n"}});
   out.append("\n# TYPE ").append(name).push_back(' ');
   out.append(kTypes[static_cast<int>(family.type)]).push_back('\n');
   for (const auto& [labels, series] : family.series) show(name, labels, series, out);

@@ -98,9 +98,7 @@ class Registry {
                        Labels labels = {}, Vital vital = {});
   // A value read when shown; `as_counter` picks the type line. `read` must be thread-safe.
   void computed(std::string_view name, std::string_view help, bool as_counter,
-                std::function<double()> read, Labels labels = {});
-  void computed_gauge(std::string_view name, std::string_view help, std::function<double()> read,
-                      Vital vital);
+                std::function<double()> read, Vital vital = {});
   // Series that come and go: counters if `name` ends in _total, else gauges. `read` is as above.
   void computed_family(std::string_view name, std::string_view help,
                        std::function<std::vector<Sample>()> read);

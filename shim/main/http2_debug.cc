@@ -6,7 +6,7 @@
 #include <iterator>
 #include <string>
 
-#include "shim/transport/grpc/grpc_wire.h"
+#include "api/base/utf8.h"
 
 namespace keelson::main {
 
@@ -35,8 +35,8 @@ void print_header_field(std::string_view name, std::string_view value) {
                                          "x-forwarded-for"};
   if (std::ranges::find(kShown, name) == std::end(kShown)) value = "***";
   if (name == ":path") value = value.substr(0, value.find('?'));
-  const std::string line = "http2: decoded hpack field header field " + transport::go_quote(name) +
-                           " = " + transport::go_quote(value) + "\n";
+  const std::string line = "http2: decoded hpack field header field " + base::go_quote(name) +
+                           " = " + base::go_quote(value) + "\n";
   (void)std::fputs(line.c_str(), stderr);
 }
 

@@ -1,9 +1,7 @@
 #include "backends/contract/formats/member_json.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
-#include <utility>
 #include <vector>
 
 #include "api/base/bytes.h"
@@ -14,35 +12,18 @@ namespace keelson::backends {
 namespace {
 
 // Go escapes <, > and & for HTML, U+2028 and U+2029 for JavaScript, and replaces bad UTF-8.
+std::string go_json_escape(const base::Character& character) {
+  if (!character.valid) return "\\ufffd";
+  const uint32_t code = character.code;
+  if (code == '\b') return "\\b";
+  if (code == '\f') return "\\f";
+  const bool is_html = code == '<' || code == '>' || code == '&';
+  const bool ends_a_line = code == 0x2028 || code == 0x2029;
+  return code < ' ' || is_html || ends_a_line ? "\\u" + base::hex16(code).substr(12) : "";
+}
+
 void append_string(std::string& out, std::string_view text) {
-  constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {{"\"", "\\\""},
-                                                                        {"\\", "\\\\"},
-                                                                        {"\n", "\\n"},
-                                                                        {"\r", "\\r"},
-                                                                        {"\t", "\\t"},
-                                                                        {"\b", "\\b"},
-                                                                        {"\f", "\\f"},
-                                                                        {"<", "\\u003c"},
-                                                                        {">", "\\u003e"},
-                                                                        {"&", "\\u0026"},
-                                                                        {"\xe2\x80\xa8", "\\u2028"},
-                                                                        {"\xe2\x80\xa9", "\\u2029"},
-                                                                        {"", "\\ufffd"}};
-  out += '"';
-  while (!text.empty()) {
-    const std::string_view character = text.substr(0, base::utf8_length(text));
-    const auto* escape =
-        std::ranges::find_if(kEscapes, [&](const auto& each) { return each.first == character; });
-    if (escape != std::end(kEscapes)) {
-      out += escape->second;
-    } else if (static_cast<uint8_t>(character[0]) < 0x20) {
-      out += "\\u00" + base::hex_bytes(character);
-    } else {
-      out += character;
-    }
-    text.remove_prefix(std::max<size_t>(character.size(), 1));
-  }
-  out += '"';
+  out += base::double_quote(text, go_json_escape);
 }
 
 void append_strings(std::string& out, const std::vector<std::string>& list) {
@@ -58,13 +39,9 @@ using Json = nlohmann::json;
 
 // Go's decoder replaces each invalid byte with U+FFFD, whereas nlohmann rejects the document.
 std::string replace_invalid_utf8(std::string_view text) {
-  std::string out;
-  while (!text.empty()) {
-    const size_t length = base::utf8_length(text);
-    out += length == 0 ? "\xef\xbf\xbd" : text.substr(0, length);
-    text.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return out;
+  return base::escape(text, [](const base::Character& character) -> std::string {
+    return character.valid ? "" : "\xef\xbf\xbd";
+  });
 }
 
 // Parses an object of scalars and arrays of scalars; null for anything else. Deeper values are

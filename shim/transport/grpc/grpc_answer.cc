@@ -57,7 +57,7 @@ void GrpcCall::write_end(H2Writer& out) {
   if (!only && status_.code == kOk && status_.message.empty() && trailing_.empty())
     return out.grpc_ok(id);
   const std::string code = std::to_string(status_.code);
-  const std::string message = percent_encode(status_.message);
+  const std::string message = encode_grpc_message(status_.message);
   Fields fields;
   if (only) fields = head_fields(initial_);
   fields.push_back({"grpc-status", code});

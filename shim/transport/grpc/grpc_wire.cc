@@ -5,11 +5,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "api/base/url.h"
 
 namespace keelson::transport {
 namespace {
-
-constexpr std::string_view kHexDigits = "0123456789ABCDEF";
 
 // Nanoseconds of a unit letter, 0 for anything else.
 int64_t unit_nanoseconds(char unit) {
@@ -59,20 +58,8 @@ std::optional<base::Duration> parse_timeout(std::string_view text, std::string& 
   return base::Duration(number * unit);
 }
 
-std::string percent_encode(std::string_view message) {
-  std::string out;
-  out.reserve(message.size());
-  for (char c : message) {
-    if (c >= ' ' && c <= '~' && c != '%') {
-      out.push_back(c);
-      continue;
-    }
-    const auto byte = static_cast<unsigned char>(c);
-    out.push_back('%');
-    out.push_back(kHexDigits[byte >> 4]);
-    out.push_back(kHexDigits[byte & 15]);
-  }
-  return out;
+std::string encode_grpc_message(std::string_view message) {
+  return base::percent_encode(message, R"( !"#$&'()*+,-./:;<=>?@[\]^_`{|}~)");
 }
 
 std::string base64_encode(std::string_view bytes) {
@@ -97,27 +84,6 @@ ContentType classify_content_type(std::string_view value) {
   value.remove_prefix(kPrefix.size());
   if (value.empty() || value[0] == '+' || value[0] == ';') return ContentType::kGrpc;
   return ContentType::kMalformedGrpc;
-}
-
-std::string go_quote(std::string_view text) {
-  std::string out = "\"";
-  for (char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out.push_back('\\');
-      out.push_back(c);
-    } else if (c == '\n' || c == '\r' || c == '\t') {
-      out.push_back('\\');
-      out.push_back(c == '\n' ? 'n' : c == '\r' ? 'r' : 't');
-    } else if (byte < 0x20 || byte == 0x7f) {
-      out += "\\x";
-      for (int shift : {4, 0}) out.push_back("0123456789abcdef"[byte >> shift & 15]);
-    } else {
-      out.push_back(c);
-    }
-  }
-  out.push_back('"');
-  return out;
 }
 
 }  // namespace keelson::transport

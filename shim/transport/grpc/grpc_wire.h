@@ -8,17 +8,19 @@
 
 #include "api/base/clock.h"
 #include "api/base/grpc_code.h"
+#include "api/base/utf8.h"
 
 namespace keelson::transport {
 
 using enum base::grpc::Code;
+using base::go_quote;
 
 // "100m" is 100 ms: one to eight digits and a unit of H M S m u n. On failure nullopt, with
 // grpc-go's text in `error`. Values too large for Duration are cut to the largest.
 std::optional<base::Duration> parse_timeout(std::string_view text, std::string& error);
 
 // grpc-message on the wire: bytes outside printable ASCII, and '%', as %XX.
-std::string percent_encode(std::string_view message);
+std::string encode_grpc_message(std::string_view message);
 
 // Values of "-bin" headers. Encoding is without padding; decoding takes it with or without.
 std::string base64_encode(std::string_view bytes);
@@ -28,8 +30,5 @@ enum class ContentType { kGrpc, kMalformedGrpc, kOther };
 // kGrpc: "application/grpc", or that with "+subtype" or ";parameters". kMalformedGrpc: some other
 // word that begins so.
 ContentType classify_content_type(std::string_view value);
-
-// A Go string literal, as %q prints it; for texts that quote the client's input.
-std::string go_quote(std::string_view text);
 
 }  // namespace keelson::transport

@@ -13,7 +13,7 @@ void H2Refusal::on_data(std::string_view bytes, bool) {
 
 H2Stream::Left H2Refusal::produce(H2Writer& out) {
   const std::string http = std::to_string(http_status_), code = std::to_string(status_.code);
-  const std::string message = percent_encode(status_.message);
+  const std::string message = encode_grpc_message(status_.message);
   const HeaderField fields[] = {{":status", http},
                                 {"content-type", "application/grpc"},
                                 {"grpc-status", code},

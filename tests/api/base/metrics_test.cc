@@ -139,7 +139,7 @@ TEST(Metrics, VitalsSumTheirSeriesWhateverTheyAreCalled) {
   registry.gauge("a", "A.").add(1);
   registry.counter("b_total", "B.", {}, {Vital::kWatches}).add(4);
   registry.gauge("c", "C.", {}, {Vital::kPeerConnections, 9}).set(1);
-  registry.computed_gauge("d", "D.", [] { return 8.0; }, {Vital::kWatches});
+  registry.computed("d", "D.", false, [] { return 8.0; }, {Vital::kWatches});
   EXPECT_EQ(registry.value({Vital::kWatches}), 15);
   EXPECT_EQ(registry.value({Vital::kPeerConnections, 9}), 1);
   EXPECT_EQ(registry.value({Vital::kPeerConnections, 8}), 0);

@@ -76,8 +76,8 @@ void register_computed_metrics(const Environment& env, const MetricSources& from
   gauge("etcd_server_quota_backend_bytes",
         "The backend quota; without one, the database size at which writes will stop.",
         [from] { return from.store.status().db_size_quota; });
-  env.registry.computed_gauge(
-      "keelson_memory_data_bytes", "Memory used by the data, without the value cache.",
+  env.registry.computed(
+      "keelson_memory_data_bytes", "Memory used by the data, without the value cache.", false,
       [from] { return static_cast<double>(from.slot.read()->required_bytes()); },
       {base::Vital::kDataMemoryBytes});
   gauge("keelson_value_cache_bytes", "Memory used by values that can be evicted.", [from] {
