@@ -39,6 +39,11 @@ inline void store_be64(char* out, uint64_t v) {
 inline void store_be32(char* out, uint32_t v) {
   store_le32(out, __builtin_bswap32(v));
 }
+inline std::string be64(uint64_t v) {
+  std::string out(8, '\0');
+  store_be64(out.data(), v);
+  return out;
+}
 inline uint64_t load_be64(const char* in) {
   return __builtin_bswap64(load_le64(in));
 }

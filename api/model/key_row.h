@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "api/model/record.h"
+#include "api/base/bytes.h"
 
 namespace keelson::model {
 
@@ -19,6 +21,11 @@ struct RowId {
   static RowId of(const Record& record) { return {record.mod(), record.sub()}; }
   friend auto operator<=>(const RowId&, const RowId&) = default;
 };
+
+// A row's key, without the 't' of a tombstone.
+inline std::string revision_key(Revision main, uint64_t sub = 0) {
+  return base::be64(static_cast<uint64_t>(main)) + '_' + base::be64(sub);
+}
 
 // Reads a row's key: main revision, '_', sub revision, and 't' for a tombstone. None if malformed.
 std::optional<RowId> parse_row_id(std::string_view row_key);

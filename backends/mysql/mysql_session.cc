@@ -255,9 +255,7 @@ std::string MysqlSession::append_packet(bool own_transaction) const {
 // One packet holds the whole transaction, so no lock is held while this process could pause. It
 // needs no guard, because its INSERT has the condition {writable}.
 absl::StatusOr<sql::Position> MysqlSession::append(const sql::Append& batch) {
-  std::string id(16, '\0');
-  base::store_be64(id.data(), static_cast<uint64_t>(batch.id.instance));
-  base::store_be64(&id[8], static_cast<uint64_t>(batch.id.counter));
+  const std::string id = base::be64(static_cast<uint64_t>(batch.id.instance)) + base::be64(static_cast<uint64_t>(batch.id.counter));
   const bool own_transaction = !std::exchange(open_, true);
   const sql::Param fence = batch.fence ? sql::Param(sql::Bytes{*batch.fence}) : sql::Param();
   std::optional<sql::Position> after;

@@ -2,18 +2,11 @@
 
 #include <map>
 
-#include "api/base/bytes.h"
+#include "api/model/key_row.h"
 
 namespace keelson::migrate {
 
 using backends::Bucket;
-
-std::string revision_key(Revision main) {
-  std::string out(17, '\0');
-  base::store_be64(out.data(), static_cast<uint64_t>(main));
-  out[8] = '_';
-  return out;
-}
 
 void Bumped::rows(Bucket bucket, const backends::RowVisitor& visit) {
   if (bucket == Bucket::kMeta && mark_compacted_) {
@@ -22,7 +15,7 @@ void Bumped::rows(Bucket bucket, const backends::RowVisitor& visit) {
       rows.emplace(key, value);
       return true;
     });
-    rows["scheduledCompactRev"] = revision_key(to_);
+    rows["scheduledCompactRev"] = model::revision_key(to_);
     for (const auto& [key, value] : rows) {
       if (!visit(key, value)) return;
     }
@@ -33,7 +26,7 @@ void Bumped::rows(Bucket bucket, const backends::RowVisitor& visit) {
     more = visit(key, value);
     return more;
   });
-  if (more && bucket == Bucket::kKey) visit(revision_key(to_), "");
+  if (more && bucket == Bucket::kKey) visit(model::revision_key(to_), "");
 }
 
 }  // namespace keelson::migrate

@@ -27,7 +27,4 @@ class Bumped final : public backends::CheckpointReader {
   const bool mark_compacted_;
 };
 
-// The 17 bytes of a revision key without sub revision.
-std::string revision_key(Revision main);
-
 }  // namespace keelson::migrate

@@ -15,12 +15,6 @@ using backends::RowVisitor;
 
 namespace {
 
-std::string be64(uint64_t v) {
-  std::string out(8, '\0');
-  base::store_be64(out.data(), v);
-  return out;
-}
-
 // etcd's three fields.
 std::string plain_lease(std::string_view row) {
   std::string out;
@@ -76,8 +70,8 @@ void Outgoing::meta(const RowVisitor& visit) const {
     if (own_.extensions || key != engine::kSettingsKey) rows.emplace(key, value);
     return true;
   });
-  rows["consistent_index"] = be64(own_.index.value());
-  rows["term"] = be64(own_.term.value());
+  rows["consistent_index"] = base::be64(own_.index.value());
+  rows["term"] = base::be64(own_.term.value());
   // The new log is empty, so it holds no acknowledged write without a user.
   const std::string unchecked(backends::kUncheckedWritesKey);
   rows.erase(unchecked);

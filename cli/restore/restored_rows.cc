@@ -9,6 +9,7 @@
 #include "backends/contract/formats/auth_rows.h"
 #include "backends/contract/formats/restored_from.h"
 #include "cli/migrate/bump.h"
+#include "api/model/key_row.h"
 
 namespace keelson::backup {
 
@@ -75,8 +76,7 @@ bool RestoredRows::note_change(std::string_view row_key, std::string_view row,
 }
 
 void RestoredRows::add_lease(LeaseId lease, const Rows& archived) {
-  std::string id(8, '\0');
-  base::store_be64(id.data(), static_cast<uint64_t>(lease));
+  const std::string id = base::be64(static_cast<uint64_t>(lease));
   std::string& row = leases_[id];
   if (const auto found = archived.find(id); found != archived.end()) row = found->second;
   if (!row.empty()) return;
@@ -106,7 +106,7 @@ void RestoredRows::key_rows(const backends::RowVisitor& visit) {
   });
   if (more) failure_ = status;
   if (status.ok() && options_.bumped > options_.revision)
-    visit(migrate::revision_key(options_.bumped), "");
+    visit(model::revision_key(options_.bumped), "");
 }
 
 void RestoredRows::rows(Bucket bucket, const backends::RowVisitor& visit) {
@@ -119,7 +119,7 @@ void RestoredRows::rows(Bucket bucket, const backends::RowVisitor& visit) {
     collect(base_, bucket, all);
   }
   if (bucket == Bucket::kMeta && options_.compact)
-    all["scheduledCompactRev"] = migrate::revision_key(options_.bumped);
+    all["scheduledCompactRev"] = model::revision_key(options_.bumped);
   if (bucket == Bucket::kMeta && !ignored_force_disable_.empty())
     all[std::string(backends::kIgnoredForceDisableKey)] = ignored_force_disable_;
   if (bucket == Bucket::kCluster) all[std::string(backends::kRestoredFromKey)] = options_.timeline;

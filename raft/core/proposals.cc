@@ -12,8 +12,7 @@ namespace keelson::core {
 namespace {
 // Wraps the ID of a ReadIndex request in an entry, as etcd does.
 Entry read_index_entry(uint64_t id) {
-  auto bytes = std::make_shared<std::string>(8, '\0');
-  base::store_be64(bytes->data(), id);
+  auto bytes = std::make_shared<std::string>(base::be64(id));
   Entry out;
   out.data = *bytes;
   out.owner = std::move(bytes);

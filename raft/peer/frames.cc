@@ -13,12 +13,6 @@ namespace {
 
 constexpr size_t kUint64Bytes = 8;  // a big-endian length or count
 
-void append_uint64(uint64_t value, std::string& out) {
-  char bytes[kUint64Bytes];
-  base::store_be64(bytes, value);
-  out.append(bytes, kUint64Bytes);
-}
-
 // Returns the size of a length-prefixed item, including the prefix: 0 if the prefix is incomplete,
 // SIZE_MAX if the item is too long.
 size_t prefixed_size(std::string_view start) {
@@ -42,7 +36,7 @@ void share_framed(const core::Message& message, Chunks& out) {
   std::string fields;
   std::vector<size_t> gaps;
   core::encode(message, fields, &gaps);
-  append_uint64(fields.size() + data_bytes, out.bytes());
+  out.bytes() += base::be64(fields.size() + data_bytes);
   size_t done = 0;
   for (size_t i = 0; i < gaps.size(); done = gaps[i++]) {
     out.bytes().append(fields, done, gaps[i] - done);
@@ -99,9 +93,9 @@ class AppendWriter final : public FrameWriter {
       return;
     }
     out.bytes().push_back(kEntries);
-    append_uint64(message.entries.size(), out.bytes());
+    out.bytes() += base::be64(message.entries.size());
     for (const core::Entry& entry : message.entries) add_entry(entry, out);
-    append_uint64(message.commit.value(), out.bytes());
+    out.bytes() += base::be64(message.commit.value());
     last_.index = Index(last_.index.value() + message.entries.size());
   }
   void add_heartbeat(Chunks& out) override { out.bytes().push_back(kHeartbeat); }
@@ -111,7 +105,7 @@ class AppendWriter final : public FrameWriter {
     KEELSON_CHECK(!entry.sealed, "entries encrypted for the local disk are never sent");
     char head[core::kMaxEntryHead];
     const auto size = static_cast<size_t>(core::encode_entry_head(entry, head) - head);
-    append_uint64(size + entry.data.size(), out.bytes());
+    out.bytes() += base::be64(size + entry.data.size());
     out.bytes().append(head, size);
     out.share(entry.data, entry.owner);
   }

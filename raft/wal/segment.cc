@@ -3,20 +3,9 @@
 #include <algorithm>
 
 #include "api/base/bytes.h"
+#include "api/base/text.h"
 
 namespace keelson::wal {
-
-namespace {
-bool parse_hex16(std::string_view text, uint64_t& out) {
-  out = 0;
-  for (char c : text) {
-    int digit = c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-    if (digit < 0) return false;
-    out = out << 4 | static_cast<uint64_t>(digit);
-  }
-  return true;
-}
-}  // namespace
 
 std::string SegmentName::text() const {
   return base::hex16(sequence) + "-" + base::hex16(first.value()) + ".wal";
@@ -24,12 +13,12 @@ std::string SegmentName::text() const {
 
 bool parse_segment_name(std::string_view name, SegmentName& out) {
   if (name.size() != 37 || name[16] != '-' || name.substr(33) != ".wal") return false;
-  uint64_t first = 0;
-  if (!parse_hex16(name.substr(0, 16), out.sequence) || !parse_hex16(name.substr(17, 16), first)) {
-    return false;
-  }
-  out.first = Index(first);
-  return true;
+  const auto sequence = base::parse_number<uint64_t>(name.substr(0, 16), 16);
+  const auto first = base::parse_number<uint64_t>(name.substr(17, 16), 16);
+  if (!sequence || !first) return false;
+  out.sequence = *sequence;
+  out.first = Index(*first);
+  return out.text() == name;  // in lower case
 }
 
 absl::Status pick_segments(const std::vector<std::string>& names, Index from,

@@ -29,10 +29,8 @@ MemberId bootstrap_member_id(std::vector<std::string> peer_urls, std::string_vie
 }
 
 ClusterId bootstrap_cluster_id(const std::vector<MemberId>& members, base::Digests& digests) {
-  std::string bytes(8 * members.size(), '\0');
-  for (size_t i = 0; i < members.size(); ++i) {
-    base::store_be64(bytes.data() + 8 * i, members[i].value());
-  }
+  std::string bytes;
+  for (const MemberId member : members) bytes += base::be64(member.value());
   return ClusterId(first_eight(digests.sha1(bytes)));
 }
 

@@ -77,9 +77,7 @@ StoredBucket split_bucket(const Dialect& dialect, RowMap rows, const RowMap& bef
   });
   StoredBucket stored{std::move(rows), {}};
   for (size_t offset = 0; offset < large.size(); offset += kChunkBytes) {
-    std::string key(8, '\0');
-    base::store_be64(key.data(), offset);
-    stored.chunks.emplace(std::move(key), large.substr(offset, kChunkBytes));
+    stored.chunks.emplace(base::be64(offset), large.substr(offset, kChunkBytes));
   }
   return stored;
 }

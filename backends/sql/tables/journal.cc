@@ -95,8 +95,7 @@ absl::Status Journal::apply(Session& session, TransactionChain& chain) const {
 absl::Status Journal::store(Session& session, TransactionChain& chain) {
   uint64_t number = 0;
   for (Record& record : records_) {
-    record.key.resize(8);
-    base::store_be64(record.key.data(), number++);
+    record.key = base::be64(number++);
     const std::string value = encode(record);
     KEELSON_RETURN_IF_ERROR(chain.reserve(kRowOverhead + static_cast<int64_t>(value.size())));
     KEELSON_RETURN_IF_ERROR(put_row(session, kBucket, record.key, value));

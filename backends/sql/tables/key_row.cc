@@ -3,6 +3,7 @@
 #include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/model/key_value.h"
+#include "api/model/key_row.h"
 
 namespace keelson::sql {
 
@@ -58,12 +59,8 @@ void encrypt_columns(const crypt::Keys& keys, std::span<Param> columns, std::str
 
 void to_bucket_row(const Row& columns, std::string_view decrypted, std::string& key,
                    std::string& value) {
-  char revision[17];
-  base::store_be64(revision, static_cast<uint64_t>(columns.integer(0)));
-  revision[8] = '_';
-  base::store_be64(revision + 9, static_cast<uint64_t>(columns.integer(1)));
+  key = model::revision_key(columns.integer(0), static_cast<uint64_t>(columns.integer(1)));
   const bool tombstone = columns.integer(2) != 0;
-  key.assign(revision, sizeof revision);
   if (tombstone) key += 't';
   value.clear();
   if (columns.null(3)) return;

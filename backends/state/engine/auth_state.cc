@@ -282,11 +282,7 @@ Rows AuthState::rows(Bucket bucket) const {
   } else {
     KEELSON_CHECK(bucket == Bucket::kAuth, "not an auth bucket");
     if (enabled_) out.emplace(backends::kAuthEnabledKey, std::string(1, *enabled_ ? '\1' : '\0'));
-    if (revision_) {
-      std::string value(8, '\0');
-      base::store_be64(value.data(), *revision_);
-      out.emplace(backends::kAuthRevisionKey, std::move(value));
-    }
+    if (revision_) out.emplace(backends::kAuthRevisionKey, base::be64(*revision_));
   }
   return out;
 }

@@ -11,6 +11,7 @@
 #include "backends/state/engine/extensions.h"
 #include "backends/state/engine/rows.h"
 #include "backends/state/engine/tree_read.h"
+#include "api/model/key_row.h"
 
 namespace keelson::engine {
 
@@ -19,16 +20,6 @@ using backends::RowVisitor;
 
 namespace {
 constexpr size_t kRowsPerPin = 256;
-
-std::string be64(uint64_t v) {
-  std::string out(8, '\0');
-  base::store_be64(out.data(), v);
-  return out;
-}
-
-std::string revision_key(Revision main) {
-  return be64(static_cast<uint64_t>(main)) + '_' + be64(0);
-}
 
 class Source final : public backends::CheckpointSource, public backends::KeyVersions {
  public:
@@ -179,18 +170,18 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
   Rows meta() const {
     Rows rows;
     if (std::string state = tables_->conf_state(); !state.empty()) rows["confState"] = state;
-    rows["consistent_index"] = be64(index_.value());
-    if (finished_compact_ >= 0) rows["finishedCompactRev"] = revision_key(finished_compact_);
-    if (scheduled_compact_ >= 0) rows["scheduledCompactRev"] = revision_key(scheduled_compact_);
+    rows["consistent_index"] = base::be64(index_.value());
+    if (finished_compact_ >= 0) rows["finishedCompactRev"] = model::revision_key(finished_compact_);
+    if (scheduled_compact_ >= 0) rows["scheduledCompactRev"] = model::revision_key(scheduled_compact_);
     if (tables_->settings) encode(*tables_->settings, rows[std::string(kSettingsKey)]);
     rows["storageVersion"] = base::storage_version(tables_->cluster_version);
-    rows["term"] = be64(term_.value());
+    rows["term"] = base::be64(term_.value());
     if (tables_->auth->enabled() && tables_->unchecked_writes != machine_.leaderless()) {
       rows.emplace(backends::kUncheckedWritesKey,
                    tables_->unchecked_writes ? backends::unchecked_writes_value(index_) : "no");
     }
     for (const uint64_t value : tables_->ignored_force_disable)
-      rows[std::string(backends::kIgnoredForceDisableKey)] += be64(value);
+      rows[std::string(backends::kIgnoredForceDisableKey)] += base::be64(value);
     return rows;
   }
 
@@ -205,7 +196,7 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
         base::wire::append_int(value, 2, row.ttl);
         base::wire::append_int(value, 3, row.remaining);
         base::wire::append_uint(value, kRenewalField, row.renewal.value());
-        if (!visit(be64(static_cast<uint64_t>(id)), value)) return;
+        if (!visit(base::be64(static_cast<uint64_t>(id)), value)) return;
       }
       after = chunk.back().first;
     }

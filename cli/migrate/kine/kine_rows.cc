@@ -11,6 +11,7 @@
 #include "api/model/key_value.h"
 #include "backends/sql/tables/key_row.h"
 #include "cli/migrate/bump.h"
+#include "api/model/key_row.h"
 
 namespace keelson::migrate {
 
@@ -115,14 +116,14 @@ void KineReader::rows(Bucket bucket, const RowVisitor& visit) {
   if (bucket == Bucket::kLease) return leases(visit);
   // kine removes what a compaction takes away at once; scheduling it again finds what is left.
   if (bucket == Bucket::kMeta && compacted_ > 0) {
-    visit("scheduledCompactRev", revision_key(compacted_));
+    visit("scheduledCompactRev", model::revision_key(compacted_));
   }
 }
 
 void KineReader::leases(const RowVisitor& visit) const {
   for (int64_t ttl : ttls_) {
-    std::string key(8, '\0'), value;
-    base::store_be64(key.data(), static_cast<uint64_t>(ttl));
+    const std::string key = base::be64(static_cast<uint64_t>(ttl));
+    std::string value;
     wire::append_int(value, 1, ttl);
     wire::append_int(value, 2, ttl);
     if (!visit(key, value)) return;
@@ -144,7 +145,7 @@ void KineReader::keys(const RowVisitor& visit) {
       seen.erase(row.name);
       std::string value;
       wire::append_bytes(value, 1, kv.key);
-      on = visit(revision_key(row.id) + "t", value);
+      on = visit(model::revision_key(row.id) + "t", value);
       return;
     }
     Seen& last = seen[row.name];
@@ -159,10 +160,10 @@ void KineReader::keys(const RowVisitor& visit) {
     if (of_apiserver) split_version(value, kv.version);
     kv.value = value;
     model::encode(kv, bytes);
-    on = visit(revision_key(row.id), bytes);
+    on = visit(model::revision_key(row.id), bytes);
   });
   // The revision goes on behind the last row, whatever that is.
-  if (on && failure_.ok() && last_id_ > last_key_id_) visit(revision_key(last_id_), "");
+  if (on && failure_.ok() && last_id_ > last_key_id_) visit(model::revision_key(last_id_), "");
 }
 
 // --- to kine ---

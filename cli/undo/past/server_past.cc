@@ -4,12 +4,12 @@
 #include <map>
 #include <utility>
 
-#include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "api/model/key_range.h"
 #include "api/proto/rpc.pb.h"
 #include "cli/migrate/bump.h"
 #include "cli/migrate/live/watch_answers.h"
+#include "api/model/key_row.h"
 
 namespace keelson::undo {
 namespace {
@@ -18,9 +18,7 @@ namespace {
 class ListedRows final : public backends::CheckpointReader {
  public:
   void add(const model::KeyValue& kv) {
-    std::string row_key = migrate::revision_key(kv.mod);
-    base::store_be64(row_key.data() + row_key.size() - 8, rows_.size());  // the sub-revision
-    model::encode(kv, rows_[std::move(row_key)]);
+    model::encode(kv, rows_[model::revision_key(kv.mod, rows_.size())]);
   }
 
   Index index() const override { return {}; }

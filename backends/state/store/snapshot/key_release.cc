@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include "api/base/bytes.h"
 #include "api/base/check.h"
 #include "api/base/injected_bug.h"
+#include "api/model/key_row.h"
 
 namespace keelson::store {
 namespace {
@@ -30,10 +30,7 @@ class RowsWithoutKeys final : public backends::CheckpointReader {
   void rows(backends::Bucket bucket, const backends::RowVisitor& visit) override {
     if (bucket != backends::Bucket::kKey) return source_->rows(bucket, visit);
     // An empty row carries the revision, as after `etcdutl snapshot restore --bump-revision`.
-    std::string key(17, '\0');
-    base::store_be64(key.data(), static_cast<uint64_t>(source_->revision()));
-    key[8] = '_';
-    visit(key, "");
+    visit(model::revision_key(source_->revision()), "");
   }
 
  private:

@@ -16,11 +16,6 @@ namespace {
 constexpr size_t kChunkBytes = size_t{64} << 10;
 constexpr size_t kEncryptedChunkBytes = kChunkBytes + kGcmNonceBytes + kTagBytes;
 
-std::string chunk_context(uint64_t index) {
-  std::string out(8, '\0');
-  base::store_be64(out.data(), index);
-  return out;
-}
 }  // namespace
 
 EncryptedTempFile::EncryptedTempFile(std::unique_ptr<base::File> file)
@@ -46,7 +41,7 @@ absl::Status EncryptedTempFile::write_at(uint64_t offset, std::string_view bytes
 absl::Status EncryptedTempFile::flush() {
   const uint64_t index = (size_ - chunk_.size()) / kChunkBytes;
   std::string ciphertext;
-  seal_gcm(key_.view(), chunk_context(index), chunk_, ciphertext);
+  seal_gcm(key_.view(), base::be64(index), chunk_, ciphertext);
   wipe(chunk_);
   chunk_.clear();
   return file_->write_at(index * kEncryptedChunkBytes, ciphertext);
@@ -67,7 +62,7 @@ absl::Status EncryptedTempFile::load(uint64_t index) {
   KEELSON_RETURN_IF_ERROR(
       file_->read_at(index * kEncryptedChunkBytes, kEncryptedChunkBytes, ciphertext));
   loaded_ = UINT64_MAX;
-  if (!open_gcm(key_.view(), chunk_context(index), ciphertext, chunk_)) {
+  if (!open_gcm(key_.view(), base::be64(index), ciphertext, chunk_)) {
     return base::io_error(EIO, "an encrypted temporary file is corrupt");
   }
   loaded_ = index;
