@@ -54,6 +54,12 @@ struct HostPort {
   bool bracketed = false;
 };
 
+// "HOST:PORT", with brackets around an IPv6 address.
+inline std::string join_host_port(const std::string& host, uint16_t port) {
+  const bool is_v6 = host.find(':') != std::string::npos;
+  return (is_v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
+}
+
 // Splits "HOST:PORT" or "[HOST]:PORT" at the last colon; nothing if there is none.
 inline std::optional<HostPort> split_host_port(std::string_view address) {
   const size_t colon = address.rfind(':');

@@ -8,8 +8,8 @@
 #include "api/base/check.h"
 #include "api/base/conninfo.h"
 #include "api/base/status.h"
-#include "backends/postgres/host_addresses.h"
 #include "backends/postgres/settings.h"
+#include "api/base/socket_address.h"
 
 namespace keelson::postgres {
 
@@ -42,7 +42,7 @@ absl::Status ask(Connection& connection, ServerFacts& out) {
 }
 
 struct Attempt {
-  HostAddress address;
+  base::SocketAddress address;
   absl::Status status;
   std::unique_ptr<Connection> connection;
   ServerFacts facts;
@@ -62,24 +62,25 @@ Attempt connect_and_ask(const std::string& conninfo, const std::shared_ptr<sql::
 // A silent address of the other IP version is no sibling: most servers listen on only one.
 std::string describe_unknown_sibling(const std::vector<Attempt>& attempts, const Attempt& chosen) {
   for (const Attempt& each : attempts) {
-    if (!each.status.ok() && each.address.family == chosen.address.family)
-      return "the address " + each.address.text + " of its host name does not answer";
+    if (!each.status.ok() && each.address.is_v4() == chosen.address.is_v4())
+      return "the address " + each.address.host() + " of its host name does not answer";
     if (each.is_primary() && each.facts.started_at != chosen.facts.started_at)
-      return "the address " + each.address.text + " of its host name is read-only too";
+      return "the address " + each.address.host() + " of its host name is read-only too";
   }
   return "";
 }
 
 Attempt connect_to_best_address(const ServerInfo& server, const std::string& preferred,
                                 const std::shared_ptr<sql::Sockets>& sockets) {
-  std::vector<HostAddress> addresses = look_up_host(server.host_name);
+  std::vector<base::SocketAddress> addresses;
+  if (!server.host_name.empty()) addresses = base::look_up_host(server.host_name).value_or(addresses);
   if (addresses.size() < 2) return connect_and_ask(server.conninfo, sockets);
   std::ranges::stable_partition(addresses,
-                                [&](const auto& each) { return each.text == preferred; });
+                                [&](const auto& each) { return each.host() == preferred; });
   std::vector<Attempt> attempts;
-  for (const HostAddress& address : addresses) {
+  for (const base::SocketAddress& address : addresses) {
     std::string conninfo = server.conninfo;  // keeps `host`, for the certificate and the password
-    base::append_setting(conninfo, "hostaddr", address.text);
+    base::append_setting(conninfo, "hostaddr", address.host());
     Attempt attempt = connect_and_ask(conninfo, sockets);
     attempt.address = address;
     if (attempt.is_writable()) return attempt;
@@ -135,7 +136,7 @@ absl::Status Primary::contact(const std::string& name, const std::shared_ptr<sql
   lock.unlock();
   Attempt attempt = connect_to_best_address(server_named(name), preferred, sockets);
   lock.lock();
-  if (attempt.is_writable()) last_writable_ = attempt.address.text;
+  if (attempt.is_writable()) last_writable_ = attempt.address.host();
   const absl::Status& status = attempt.status;
   facts = attempt.facts;
   if (!status.ok())

@@ -4,7 +4,6 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/create_channel_posix.h>
 #include <grpcpp/resource_quota.h>
-#include <netdb.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -22,6 +21,8 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "shim/client/tls_credentials.h"
+#include "api/base/socket_address.h"
+#include "api/base/text.h"
 
 namespace keelson::client {
 
@@ -80,23 +81,17 @@ grpc::ChannelArguments tcp_arguments(const Target& target) {
 // Returns a gRPC target that lists the host's addresses, which gRPC tries in order. It thus never
 // sees the user's text, and uses neither c-ares nor service configs from the DNS.
 absl::StatusOr<std::string> resolve(const Target& target) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const int code = getaddrinfo(target.host.c_str(), target.port.c_str(), &hints, &found);
-  if (code != 0) return absl::UnavailableError("lookup " + target.host + ": " + gai_strerror(code));
+  const std::optional<uint16_t> port = base::parse_number<uint16_t>(target.port);
+  if (!port) return absl::InvalidArgumentError("the port is not a number up to 65535");
+  const auto found = base::look_up_host(target.host);
+  if (!found.ok()) return base::with_context("lookup " + target.host, found.status());
   std::string list;
-  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
-    char host[NI_MAXHOST], port[NI_MAXSERV];
-    if (getnameinfo(at->ai_addr, at->ai_addrlen, host, sizeof host, port, sizeof port,
-                    NI_NUMERICHOST | NI_NUMERICSERV) != 0)
-      continue;
+  for (const base::SocketAddress& address : *found) {
     // A list has one family. gRPC uses IPv4 for a mapped address, even where IPv6 is disabled.
     list += list.empty() ? "[" : ",[";
-    if (at->ai_family == AF_INET) list += "::ffff:";
-    list += absl::StrReplaceAll(host, {{"%", "%25"}}) + "]:" + port;
+    if (address.is_v4()) list += "::ffff:";
+    list += absl::StrReplaceAll(address.host(), {{"%", "%25"}}) + "]:" + std::to_string(*port);
   }
-  freeaddrinfo(found);
   return "ipv6:" + list;
 }
 

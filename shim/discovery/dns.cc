@@ -7,10 +7,11 @@
 #include <resolv.h>
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "api/base/status.h"
+#include "api/base/socket_address.h"
+#include "api/base/url.h"
 
 namespace keelson::discovery {
 
@@ -95,23 +96,9 @@ absl::StatusOr<std::vector<Service>> find_services(const std::string& name, uint
 }
 
 absl::StatusOr<std::string> find_address(const std::string& host, uint16_t port) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  const int code = getaddrinfo(host.c_str(), nullptr, &hints, &found);
-  if (code != 0) return lookup_error(host, gai_strerror(code));
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, &freeaddrinfo);
-  // As Go: an IPv4 address where there is one.
-  const addrinfo* best = found;
-  for (const addrinfo* at = found; at != nullptr && best->ai_family != AF_INET; at = at->ai_next) {
-    if (at->ai_family == AF_INET) best = at;
-  }
-  char text[NI_MAXHOST];
-  if (getnameinfo(best->ai_addr, best->ai_addrlen, text, sizeof text, nullptr, 0, NI_NUMERICHOST) !=
-      0)
-    return lookup_error(host, "no address");
-  const bool v6 = best->ai_family == AF_INET6;
-  return (v6 ? "[" + std::string(text) + "]" : text) + ":" + std::to_string(port);
+  const auto found = base::look_up_host(host);
+  if (!found.ok()) return base::with_context("lookup " + host, found.status());
+  return base::join_host_port(base::preferred_address(*found).host(), port);
 }
 
 }  // namespace keelson::discovery

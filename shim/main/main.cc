@@ -24,13 +24,13 @@
 #include "shim/main/serve.h"
 #include "shim/os/allocator.h"
 #include "shim/os/crash_report.h"
-#include "shim/os/errno_text.h"
 #include "shim/os/logger.h"
 #include "shim/os/notify.h"
 #include "shim/os/posix_file.h"
 #include "shim/os/process.h"
 #include "shim/os/signals.h"
 #include "shim/os/system.h"
+#include "api/base/errno_text.h"
 
 #ifdef KEELSON_ASAN
 #include <sanitizer/lsan_interface.h>
@@ -44,13 +44,13 @@ namespace {
 
 std::string read_file(const std::string& path, std::string& contents) {
   std::ifstream in(path, std::ios::binary);
-  if (!in) return "open " + path + ": " + os::errno_text(errno);
+  if (!in) return "open " + path + ": " + base::errno_text(errno);
   // Not through rdbuf(), which hides errors: a folder would be an empty file.
   char buffer[4096];
   while (in.read(buffer, sizeof buffer) || in.gcount() > 0) {
     contents.append(buffer, static_cast<size_t>(in.gcount()));
   }
-  return in.bad() ? "read " + path + ": " + os::errno_text(errno) : "";
+  return in.bad() ? "read " + path + ": " + base::errno_text(errno) : "";
 }
 
 // The program's name and its arguments.

@@ -46,6 +46,7 @@
 #include "shim/tracing/tracing.h"
 #include "shim/transport/tls/self_signed.h"
 #include "shim/watch/hub.h"
+#include "api/base/url.h"
 
 namespace keelson::main {
 
@@ -172,8 +173,7 @@ absl::Status make_front_end(const Startup& startup, const Runtime& runtime, Fron
 // `port` is the one that was taken, also where the address asked for any.
 std::string address_of(const transport::Listen& listener, uint16_t port) {
   if (!listener.unix_path.empty()) return listener.unix_path;
-  bool v6 = listener.host.find(':') != std::string::npos;
-  return (v6 ? "[" + listener.host + "]" : listener.host) + ":" + std::to_string(port);
+  return base::join_host_port(listener.host, port);
 }
 
 void log_serving(const Startup& startup, const transport::Server& clients, base::Logger& logger) {

@@ -15,9 +15,9 @@
 #include <system_error>
 
 #include "api/base/worker.h"
-#include "shim/os/errno_text.h"
 #include "shim/os/log_backups.h"
 #include "shim/os/system.h"
+#include "api/base/errno_text.h"
 
 namespace keelson::os {
 
@@ -73,7 +73,7 @@ class FileSink : public LogSink {
       fs::create_directories(fs::path(path_).parent_path(), ignored);
     }
     fd_ = ::open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-    if (fd_ < 0) return "open " + path_ + ": " + errno_text(errno);
+    if (fd_ < 0) return "open " + path_ + ": " + base::errno_text(errno);
     struct stat info {};
     size_ = fstat(fd_, &info) == 0 ? static_cast<uint64_t>(info.st_size) : 0;
     return "";
@@ -168,7 +168,7 @@ std::string make_journal_sink(const std::string& socket_path, std::unique_ptr<Lo
   std::memcpy(to.sun_path, socket_path.data(), socket_path.size());
   int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0 || connect(fd, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0) {
-    std::string error = errno_text(errno);
+    std::string error = base::errno_text(errno);
     if (fd >= 0) close(fd);
     return "can't find journal (dial unixgram " + socket_path + ": connect: " + error + ")";
   }

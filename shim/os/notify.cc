@@ -8,7 +8,8 @@
 #include <cstddef>
 #include <cstring>
 
-#include "shim/os/errno_text.h"
+#include "api/base/errno_text.h"
+
 
 namespace keelson::os {
 
@@ -21,10 +22,10 @@ std::string notify(const std::string& address, std::string_view state) {
   if (address[0] == '@') to.sun_path[0] = '\0';  // sd_notify's spelling of the abstract space
   auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address.size());
   int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return errno_text(errno);
+  if (fd < 0) return base::errno_text(errno);
   ssize_t sent = sendto(fd, state.data(), state.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
                         reinterpret_cast<sockaddr*>(&to), length);
-  std::string error = sent < 0 ? errno_text(errno) : "";
+  std::string error = sent < 0 ? base::errno_text(errno) : "";
   close(fd);
   return error;
 }

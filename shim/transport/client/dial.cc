@@ -13,6 +13,8 @@
 
 #include "shim/transport/client/http1_client.h"
 #include "shim/transport/io/io_loop.h"
+#include "api/base/status.h"
+#include "api/base/url.h"
 
 namespace keelson::transport {
 namespace {
@@ -35,14 +37,13 @@ void prepare_outbound(int descriptor) {
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-// Empty if the path is too long.
-std::vector<SocketAddress> unix_socket_address(const std::string& path) {
+absl::StatusOr<std::vector<SocketAddress>> unix_socket_address(const std::string& path) {
   SocketAddress address{.size = sizeof(sockaddr_un)};
   auto* local = reinterpret_cast<sockaddr_un*>(&address.bytes);
-  if (path.size() >= sizeof local->sun_path) return {};
+  if (path.size() >= sizeof local->sun_path) return absl::UnavailableError("the socket path is too long");
   local->sun_family = AF_UNIX;
   path.copy(local->sun_path, path.size());
-  return {address};
+  return std::vector{address};
 }
 
 std::string url_of(const base::HttpTarget& target) {
@@ -53,8 +54,7 @@ std::string url_of(const base::HttpTarget& target) {
 }  // namespace
 
 std::string authority_of(const base::HttpTarget& target) {
-  const bool v6 = target.host.find(':') != std::string::npos;
-  return (v6 ? "[" + target.host + "]" : target.host) + ":" + std::to_string(target.port);
+  return base::join_host_port(target.host, target.port);
 }
 
 Http1Client* ClientPool::take(const std::string& key) {
@@ -112,20 +112,17 @@ void Dial::start() {
   if (Http1Client* resting = pool_->take(key_)) return on_connected(*resting);
   connect_by_ = pool_->loop().now() + ask_.connect_within;
   pool_->loop().timers().set(late_, connect_by_);
-  if (ask_.target.unix_socket) {
-    return on_found(unix_socket_address(authority_of(ask_.target)), "the socket path is too long");
-  }
+  if (ask_.target.unix_socket) return on_found(unix_socket_address(authority_of(ask_.target)));
   pool_->names().find(
       ask_.target.host, ask_.target.port,
-      [self = shared_from_this()](const std::vector<SocketAddress>& addresses,
-                                  const std::string& error) {
-        self->pool_->loop().post([self, addresses, error] { self->on_found(addresses, error); });
+      [self = shared_from_this()](const absl::StatusOr<std::vector<SocketAddress>>& found) {
+        self->pool_->loop().post([self, found] { self->on_found(found); });
       });
 }
 
-void Dial::on_found(const std::vector<SocketAddress>& addresses, const std::string& error) {
-  addresses_ = addresses;
-  error_ = error;
+void Dial::on_found(const absl::StatusOr<std::vector<SocketAddress>>& found) {
+  if (found.ok()) addresses_ = *found;
+  error_ = base::error_text(found.status());
   try_next();
 }
 

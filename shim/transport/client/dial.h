@@ -75,7 +75,7 @@ class Dial final : public HttpStream::Carrier, public std::enable_shared_from_th
   void on_give_up(std::string_view error) override;
 
  private:
-  void on_found(const std::vector<SocketAddress>& addresses, const std::string& error);
+  void on_found(const absl::StatusOr<std::vector<SocketAddress>>& found);
   void try_next();
   bool try_address(const SocketAddress& address);
   void fail();

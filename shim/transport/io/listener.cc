@@ -1,7 +1,6 @@
 #include "shim/transport/io/listener.h"
 
 #include <arpa/inet.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -9,27 +8,18 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <utility>
+
+#include "api/base/errno_text.h"
+#include "api/base/socket_address.h"
+#include "api/base/url.h"
 
 namespace keelson::transport {
 namespace {
 
 constexpr int kBacklog = 4096;
-
-// Go prints errno texts with a small first letter.
-std::string errno_text(int code) {
-  std::string text = strerror(code);
-  if (!text.empty()) text[0] = static_cast<char>(std::tolower(text[0]));
-  return text;
-}
-
-std::string join_host_port(const std::string& host, uint16_t port) {
-  const bool v6 = host.find(':') != std::string::npos;
-  return (v6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
 
 // An address to bind.
 struct Place {
@@ -59,17 +49,10 @@ Place wildcard(int family, uint16_t port) {
 bool resolve(const std::string& host, uint16_t port, Place& out) {
   out = wildcard(AF_INET, port);
   if (host.empty()) return true;
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0 || found == nullptr) return false;
-  const addrinfo* best = found;
-  while (best != nullptr && best->ai_family != AF_INET) best = best->ai_next;
-  if (best == nullptr) best = found;
-  std::memcpy(&out.address, best->ai_addr, best->ai_addrlen);
-  out.size = best->ai_addrlen;
-  freeaddrinfo(found);
-  (out.is_v4() ? out.v4().sin_port : out.v6().sin6_port) = htons(port);
+  const auto found = base::look_up_host(host, port);
+  if (!found.ok()) return false;
+  const base::SocketAddress& best = base::preferred_address(*found);
+  out = {best.bytes, best.size};
   return true;
 }
 
@@ -87,7 +70,7 @@ void set_for_connections(int fd) {
 // A listening socket, or -1 with "bind: address already in use" in `error` and errno set.
 int listen_at(Place& place, bool reuse_port, std::string& error) {
   const int fd = ::socket(place.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return error = "socket: " + errno_text(errno), -1;
+  if (fd < 0) return error = "socket: " + base::errno_text(errno), -1;
   const int on = 1, off = 0;
   // Go sets SO_REUSEADDR on every listener; it lets a restarted server bind while old connections
   // are in TIME_WAIT. A port that is listened on stays taken.
@@ -97,7 +80,7 @@ int listen_at(Place& place, bool reuse_port, std::string& error) {
   set_for_connections(fd);
   if (::bind(fd, place.any(), place.size) == 0 && ::listen(fd, kBacklog) == 0) return fd;
   const int code = errno;
-  error = "bind: " + errno_text(code);
+  error = "bind: " + base::errno_text(code);
   ::close(fd);
   errno = code;
   return -1;
@@ -110,7 +93,7 @@ std::string address_text(const sockaddr* address, size_t size) {
   if (address->sa_family == AF_INET) {
     const auto* v4 = reinterpret_cast<const sockaddr_in*>(address);
     inet_ntop(AF_INET, &v4->sin_addr, text, sizeof text);
-    return join_host_port(text, ntohs(v4->sin_port));
+    return base::join_host_port(text, ntohs(v4->sin_port));
   }
   if (address->sa_family == AF_INET6) {
     const auto* v6 = reinterpret_cast<const sockaddr_in6*>(address);
@@ -119,7 +102,7 @@ std::string address_text(const sockaddr* address, size_t size) {
       inet_ntop(AF_INET, v6->sin6_addr.s6_addr + 12, text, sizeof text);
     else
       inet_ntop(AF_INET6, &v6->sin6_addr, text, sizeof text);
-    return join_host_port(text, ntohs(v6->sin6_port));
+    return base::join_host_port(text, ntohs(v6->sin6_port));
   }
   const auto* local = reinterpret_cast<const sockaddr_un*>(address);
   return size > offsetof(sockaddr_un, sun_path) ? std::string(local->sun_path) : std::string("@");
@@ -139,7 +122,7 @@ void Listener::close() {
 std::string Listener::open(const Listen& listen, const ServerOptions& options,
                            base::Logger& logger) {
   if (!listen.unix_path.empty()) return open_unix(listen);
-  const std::string where = "listen tcp " + join_host_port(listen.host, listen.port) + ": ";
+  const std::string where = "listen tcp " + base::join_host_port(listen.host, listen.port) + ": ";
   Place place;
   if (!resolve(listen.host, listen.port, place))
     return where + "lookup " + listen.host + ": no such host";
@@ -155,7 +138,7 @@ std::string Listener::open(const Listen& listen, const ServerOptions& options,
     if (fd_ < 0) fd_ = listen_at(place, options.reuse_port, error);
     if (taken && fd_ >= 0)
       KEELSON_LOG(logger, kWarn, "port is already in use for IPv6; listening on IPv4 only",
-                  {"address", join_host_port(listen.host, listen.port)});
+                  {"address", base::join_host_port(listen.host, listen.port)});
   } else {
     fd_ = listen_at(place, options.reuse_port, error);
   }
@@ -174,13 +157,13 @@ std::string Listener::open_unix(const Listen& listen) {
   if (listen.unix_path.size() >= sizeof address.sun_path) return where + "bind: invalid argument";
   std::memcpy(address.sun_path, listen.unix_path.data(), listen.unix_path.size());
   fd_ = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd_ < 0) return where + "socket: " + errno_text(errno);
+  if (fd_ < 0) return where + "socket: " + base::errno_text(errno);
   ::unlink(listen.unix_path.c_str());  // left over by an earlier run, as etcd does
   // Nobody can connect before listen(), so the umask's mode is never in force.
   if (::bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0 ||
       (listen.owner_only && ::chmod(listen.unix_path.c_str(), S_IRUSR | S_IWUSR) != 0) ||
       ::listen(fd_, kBacklog) != 0) {
-    std::string error = where + "bind: " + errno_text(errno);
+    std::string error = where + "bind: " + base::errno_text(errno);
     close();
     return error;
   }

@@ -1,8 +1,6 @@
 // Addresses of hosts. The system's way to find them blocks, so it has threads of its own.
 #pragma once
 
-#include <sys/socket.h>
-
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,13 +11,11 @@
 #include <vector>
 
 #include "api/base/threads.h"
+#include "api/base/socket_address.h"
 
 namespace keelson::transport {
 
-struct SocketAddress {
-  sockaddr_storage bytes{};
-  socklen_t size = 0;
-};
+using base::SocketAddress;
 
 // `ip` with port 0. The family is AF_UNSPEC if it is not an IP address. Never blocks.
 SocketAddress numeric_address(const std::string& ip);
@@ -27,9 +23,7 @@ SocketAddress numeric_address(const std::string& ip);
 // Thread-safe. A host that is slow to be found, for want of its name server, holds up no other.
 class Names {
  public:
-  // Without an address `error` says why.
-  using Found =
-      std::function<void(const std::vector<SocketAddress>& addresses, const std::string& error)>;
+  using Found = std::function<void(const absl::StatusOr<std::vector<SocketAddress>>&)>;
 
   explicit Names(base::Threads& threads) : threads_(threads) {}
   // Waits for the lookups under way.

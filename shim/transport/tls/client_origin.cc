@@ -10,6 +10,8 @@
 
 #include "shim/transport/io/reverse_lookup.h"
 #include "shim/transport/tls/host_names.h"
+#include "api/base/socket_address.h"
+#include "api/base/url.h"
 
 namespace keelson::transport {
 
@@ -39,34 +41,18 @@ Places places_of(const X509* certificate) {
   return out;
 }
 
-std::string host_of(const std::string& peer) {
-  std::string host = peer.substr(0, peer.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  return host;
-}
-
-using Found = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
-
-Found find(const std::string& host, int flags) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = flags;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) found = nullptr;
-  return {found, &freeaddrinfo};
-}
-
-std::string text_of(const addrinfo& address, int flags) {
+// "" if it has none.
+std::string first_name_of(const base::SocketAddress& address) {
   char text[NI_MAXHOST] = "";
-  const int code =
-      getnameinfo(address.ai_addr, address.ai_addrlen, text, sizeof text, nullptr, 0, flags);
+  const int code = getnameinfo(reinterpret_cast<const sockaddr*>(&address.bytes), address.size, text,
+                               sizeof text, nullptr, 0, NI_NAMEREQD);
   return code == 0 ? text : "";
 }
 
 // The names of the address, then the addresses of the names.
 bool is_there(const std::string& address, const std::vector<std::string>& names) {
-  const Found own = find(address, AI_NUMERICHOST);
-  const std::string first = own != nullptr ? text_of(*own, NI_NAMEREQD) : "";
+  const auto own = base::look_up_host(address, 0, base::HostForm::kNumber);
+  const std::string first = own.ok() ? first_name_of(own->front()) : "";
   const auto matches = [&](const std::string& host) {
     return std::ranges::any_of(names, [&](std::string_view name) {
       return name.starts_with("*.") ? host.ends_with(name.substr(1)) : host == name;
@@ -78,11 +64,8 @@ bool is_there(const std::string& address, const std::vector<std::string>& names)
   }
   return std::ranges::any_of(names, [&](const std::string& name) {
     if (name.starts_with("*.")) return false;
-    const Found found = find(name, 0);
-    for (const addrinfo* at = found.get(); at != nullptr; at = at->ai_next) {
-      if (text_of(*at, NI_NUMERICHOST) == address) return true;
-    }
-    return false;
+    const auto found = base::look_up_host(name);
+    return found.ok() && std::ranges::count(*found, address, &base::SocketAddress::host) != 0;
   });
 }
 
@@ -100,7 +83,7 @@ ClientOrigins::ClientOrigins(base::Threads& threads, const base::Clock& clock)
 std::optional<std::string> ClientOrigins::check(const X509* certificate, const std::string& peer,
                                                 Verdict later) {
   Places places = places_of(certificate);
-  const std::string address = host_of(peer);
+  const std::string address(base::split_host_port(peer).value_or(base::HostPort{peer, ""}).host);
   if (!places.addresses && places.names.empty()) return "";
   if (places.addresses && is_for_host(certificate, address)) return "";
   if (places.names.empty()) return "x509: certificate is not valid for " + address;

@@ -9,21 +9,14 @@
 #include <memory>
 #include <optional>
 
+#include "api/base/text.h"
+
 namespace keelson::transport {
 namespace {
 
-char lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-}
-
-bool equal(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](char x, char y) { return lower(x) == lower(y); });
-}
-
 bool is_label(std::string_view text) {
   return !text.empty() && text[0] != '-' && std::all_of(text.begin(), text.end(), [](char c) {
-    return (lower(c) >= 'a' && lower(c) <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_';
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_';
   });
 }
 
@@ -72,10 +65,10 @@ bool name_matches(std::string_view pattern, std::string_view host) {
   const bool any_first = pattern.starts_with("*.");
   const std::string_view rest = any_first ? pattern.substr(2) : pattern;
   // What is no host name matches itself only.
-  if (!is_name(name) || !is_name(rest)) return !host.empty() && host != "." && equal(pattern, host);
-  if (!any_first) return equal(pattern, name);
+  if (!is_name(name) || !is_name(rest)) return !host.empty() && host != "." && base::equal_ignoring_case(pattern, host);
+  if (!any_first) return base::equal_ignoring_case(pattern, name);
   const size_t dot = name.find('.');
-  return dot != name.npos && equal(rest, name.substr(dot + 1));
+  return dot != name.npos && base::equal_ignoring_case(rest, name.substr(dot + 1));
 }
 
 bool is_for_host(const X509* certificate, const std::string& host) {

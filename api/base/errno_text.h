@@ -5,7 +5,7 @@
 #include <cstring>
 #include <string>
 
-namespace keelson::os {
+namespace keelson::base {
 
 // As Go words them, and so etcd: "address already in use", the C library's text in lower case at
 // its start ("I/O" aside, which no listed text starts with).
@@ -17,4 +17,4 @@ inline std::string errno_text(int code) {
   return text;
 }
 
-}  // namespace keelson::os
+}  // namespace keelson::base
