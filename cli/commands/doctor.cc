@@ -1,7 +1,5 @@
 #include "cli/commands/doctor.h"
 
-#include <grpcpp/channel.h>
-
 #include <chrono>
 #include <nlohmann/json.hpp>
 
@@ -16,6 +14,7 @@
 #include "shim/client/connection.h"
 #include "shim/config/mask.h"
 #include "shim/diagnostics/doctor/checks.h"
+#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -32,11 +31,7 @@ constexpr base::Duration kComparisonTimeout = std::chrono::minutes(3);
 absl::StatusOr<DoctorReport> request_doctor_report(const client::Target& target,
                                                    const DoctorRequest& request) {
   const base::Duration timeout = request.compare_data() ? kComparisonTimeout : kDoctorTimeout;
-  KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, timeout));
-  DiagnosticsResponse response;
-  KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
-    return Diagnostics::Stub(connection->channel()).Doctor(context, request, &response);
-  }));
+  KEELSON_ASSIGN_OR_RETURN(const DiagnosticsResponse response, call_server(target, timeout, &Diagnostics::Stub::Doctor, request));
   return diagnostics::parse_doctor_report(response.report_json());
 }
 

@@ -1,7 +1,5 @@
 #include "cli/commands/encryption.h"
 
-#include <grpcpp/channel.h>
-
 #include <chrono>
 
 #include "absl/strings/str_join.h"
@@ -11,6 +9,8 @@
 #include "cli/commands/endpoint.h"
 #include "cli/commands/password_prompt.h"
 #include "cli/commands/runtime.h"
+#include "absl/strings/str_cat.h"
+#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -36,11 +36,7 @@ absl::Status check_no_member_is_left_out(const FlagValues& flags, const ClientFl
 }
 
 // Calls `method` on each server, and prints what `format` makes of the response.
-template <typename Request, typename Response, typename Format>
-absl::Status call_servers(const FlagValues& flags, EndpointUse use,
-                          grpc::Status (Encryption::Stub::*method)(grpc::ClientContext*,
-                                                                   const Request&, Response*),
-                          Format format) {
+absl::Status call_servers(const FlagValues& flags, EndpointUse use, auto method, auto format) {
   // Not read_client_flags(): these commands have always accepted --cert without --key over http.
   KEELSON_ASSIGN_OR_RETURN(ClientFlags client_flags,
                            parse_client_flags(flags, process_environment, true));
@@ -48,13 +44,7 @@ absl::Status call_servers(const FlagValues& flags, EndpointUse use,
   const bool rotates = use == EndpointUse::kChange;
   if (rotates) KEELSON_RETURN_IF_ERROR(check_no_member_is_left_out(flags, client_flags));
   const auto call = [&](const Endpoint& server, std::string& output) -> absl::Status {
-    KEELSON_ASSIGN_OR_RETURN(const auto connection,
-                             client::Connection::open(server.target, kEncryptionTimeout));
-    Encryption::Stub stub(connection->channel());
-    Response response;
-    KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
-      return (stub.*method)(context, Request(), &response);
-    }));
+    KEELSON_ASSIGN_OR_RETURN(const auto response, call_server(server.target, kEncryptionTimeout, method));
     output = format(response);
     return absl::OkStatus();
   };
@@ -69,7 +59,9 @@ absl::Status run_encryption_status(const FlagValues& flags) {
 }
 
 absl::Status run_encryption_verify(const FlagValues& flags) {
+  int encrypting = 0, not_encrypting = 0;
   const auto format = [&](const EncryptionStatusResponse& response) -> std::string {
+    ++(response.disabled() ? not_encrypting : encrypting);
     int64_t values = 0;
     for (const auto& seed : response.seeds()) values += seed.values();
     const std::string count = std::to_string(values);
@@ -77,7 +69,11 @@ absl::Status run_encryption_verify(const FlagValues& flags) {
     if (response.disabled()) return kEncryptionIsOff;
     return "All " + count + " encrypted values can be decrypted.\n";
   };
-  return call_servers(flags, EndpointUse::kReadEach, &Encryption::Stub::Verify, format);
+  KEELSON_RETURN_IF_ERROR(call_servers(flags, EndpointUse::kReadEach, &Encryption::Stub::Verify, format));
+  if (encrypting == 0 || not_encrypting == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "encryption at rest is off on ", not_encrypting, " of ", encrypting + not_encrypting,
+      " servers; restart them with --encryption-config"));
 }
 
 absl::Status run_encryption_rotate(const FlagValues& flags) {

@@ -1,7 +1,5 @@
 #include "cli/commands/endpoint.h"
 
-#include <grpcpp/channel.h>
-
 #include <algorithm>
 #include <chrono>
 #include <nlohmann/json.hpp>
@@ -20,6 +18,7 @@
 #include "shim/client/call_status.h"
 #include "shim/config/mask.h"
 #include "shim/config/text.h"
+#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -99,13 +98,7 @@ absl::Status check_other_variables(const Environment& environment) {
 
 // The member's own copy, which needs no quorum.
 absl::StatusOr<MemberListResponse> list_members(const client::Target& target) {
-  KEELSON_ASSIGN_OR_RETURN(const auto connection,
-                           client::Connection::open(target, kMemberListTimeout));
-  MemberListResponse response;
-  KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
-    return etcdserverpb::Cluster::Stub(connection->channel()).MemberList(context, {}, &response);
-  }));
-  return response;
+  return call_server(target, kMemberListTimeout, &etcdserverpb::Cluster::Stub::MemberList);
 }
 
 // A learner does not list the members and takes no writes, so it is chosen only if no voting member

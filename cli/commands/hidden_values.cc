@@ -1,10 +1,9 @@
 #include "cli/commands/hidden_values.h"
 
-#include <grpcpp/channel.h>
-
 #include "api/proto/encryption.grpc.pb.h"
 #include "cli/commands/output.h"
 #include "shim/console/value_policy.h"
+#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -30,19 +29,15 @@ bool lists_under_any_root(const crypt::Configuration& keys, std::string_view key
   return false;
 }
 
-absl::StatusOr<bool> server_may_encrypt(const client::Target& target) {
+bool server_may_encrypt(const client::Target& target) {
   constexpr base::Duration kTimeout = std::chrono::minutes(10);  // it reads all its data
-  KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, kTimeout));
-  EncryptionStatusResponse response;
-  const absl::Status status = connection->call([&](grpc::ClientContext* context) {
-    return Encryption::Stub(connection->channel()).Status(context, {}, &response);
-  });
-  const bool is_etcd = absl::IsUnimplemented(status);
-  return !is_etcd && !(status.ok() && response.disabled());
+  const auto response = call_server(target, kTimeout, &Encryption::Stub::Status);
+  const bool is_etcd = absl::IsUnimplemented(response.status());
+  return !is_etcd && !(response.ok() && response->disabled());
 }
 
 // --encryption-config does not settle that: the file may be older than the store's, or a tenant's.
-absl::StatusOr<bool> may_have_unmarked_secrets(PastSource source, PastAccess& access) {
+bool may_have_unmarked_secrets(PastSource source, PastAccess& access) {
   if (access.past().shows_encryption()) return false;
   return source == PastSource::kServer ? server_may_encrypt(access.target()) : true;
 }
@@ -51,9 +46,7 @@ absl::StatusOr<bool> may_have_unmarked_secrets(PastSource source, PastAccess& ac
 
 absl::Status HiddenValues::find(const FlagValues& flags, PastSource source, PastAccess& access,
                                 const history::HistoryOptions& options) {
-  if (!flags.boolean("show-values")) {
-    KEELSON_ASSIGN_OR_RETURN(hides_all_, may_have_unmarked_secrets(source, access));
-  }
+  hides_all_ = !flags.boolean("show-values") && may_have_unmarked_secrets(source, access);
   if (hides_all_) {
     print_message("note: all values are hidden, because " + access.past().name() +
                   " does not tell which of them are encrypted at rest. Pass --backup-url instead, "

@@ -1,7 +1,7 @@
 // Prints the plan of an undo, and the findings of any plan. Main thread only.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <span>
 #include <string>
 

@@ -1,5 +1,7 @@
 #include "cli/commands/restore_point_report.h"
 
+#include <nlohmann/json.hpp>
+
 #include "absl/strings/str_format.h"
 #include "api/base/utf8.h"
 #include "cli/commands/backup_report.h"

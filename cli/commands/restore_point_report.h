@@ -1,7 +1,7 @@
 // How `keelson restore` names its restore point. Pure.
 #pragma once
 
-#include <nlohmann/json.hpp>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "cli/restore/backup_source.h"

@@ -1,7 +1,5 @@
 #include "cli/commands/space.h"
 
-#include <grpcpp/channel.h>
-
 #include <chrono>
 #include <nlohmann/json.hpp>
 
@@ -16,6 +14,7 @@
 #include "cli/commands/store_flags.h"
 #include "shim/client/connection.h"
 #include "shim/diagnostics/space_scan.h"
+#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -45,16 +44,11 @@ absl::StatusOr<SpaceReport> scan_store(migrate::Options source, const ClientFlag
 
 absl::StatusOr<SpaceReport> request_space_report(const client::Target& target,
                                                  const SpaceLimits& limits) {
-  KEELSON_ASSIGN_OR_RETURN(const auto connection,
-                           client::Connection::open(target, kSpaceReportTimeout));
   InspectRequest request;
   request.set_resources(static_cast<uint32_t>(limits.resources));
   request.set_namespaces(static_cast<uint32_t>(limits.namespaces));
   request.set_keys(static_cast<uint32_t>(limits.keys));
-  DiagnosticsResponse response;
-  KEELSON_RETURN_IF_ERROR(connection->call([&](grpc::ClientContext* context) {
-    return Diagnostics::Stub(connection->channel()).Inspect(context, request, &response);
-  }));
+  KEELSON_ASSIGN_OR_RETURN(const DiagnosticsResponse response, call_server(target, kSpaceReportTimeout, &Diagnostics::Stub::Inspect, request));
   return diagnostics::parse_space_report(response.report_json());
 }
 

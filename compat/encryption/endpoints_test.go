@@ -2,6 +2,7 @@ package encryption
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -63,6 +64,23 @@ func TestCommandsReachEveryMember(t *testing.T) {
 	expectOutput(t, 0, `{"`, "inspect", "-w", "json")
 	// Should it go on, the empty destination stops it before it connects to the default server.
 	expectOutput(t, 2, "ETCDCTL_ENDPOINTS is set", "restore", "--prefix=/", "--backup-url="+t.TempDir())
+}
+
+func TestVerifyFailsWhileOnlySomeMembersEncrypt(t *testing.T) {
+	t.Parallel()
+	config := harness.TempFile(t, "encryption.yaml", Configuration(NewKey("aesgcm", "key1")))
+	members := harness.StartCluster(t, harness.Options{Kind: harness.Native}, 3)
+	verify := []string{"encryption", "verify", "--cluster", "--endpoints=" + members[0].ClientURL}
+	expectOutput(t, 0, "Encryption at rest is off", verify...)
+	for i, member := range members {
+		if i > 0 {
+			expectOutput(t, 1, fmt.Sprintf("encryption at rest is off on %d of 3 servers", 3-i), verify...)
+		}
+		member.Stop()
+		member.Flags = append(member.Flags, "--encryption-config="+config)
+		member.Start()
+	}
+	expectOutput(t, 0, "can be decrypted", verify...)
 }
 
 // Instances that advertise the same URL, as they do by default, must not be reported as each other.
