@@ -245,7 +245,7 @@ constexpr FlagSpec kFlags[] = {
     {"bcrypt-cost", kUint, "10", "bcrypt-cost", kBuilt, kAuth,
      "Cost of hashing a new password with bcrypt, from 4 to 31."},
     {"enable-log-rotation", kBool, "false", "enable-log-rotation", kBuilt, kLogging,
-     "Rotate the log file. --log-outputs must name exactly one file."},
+     "Rotate the log file. --log-outputs must name one file, and may add stderr or stdout."},
     {"log-format", kString, "json", "log-format", kBuilt, kLogging, "Log format: json or console."},
     {"log-level", kString, "info", "log-level", kBuilt, kLogging,
      "Minimum log level: debug, info, warn, error, panic or fatal."},

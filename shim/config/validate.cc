@@ -168,8 +168,9 @@ std::string read_log(const Values& values, LogConfig& log) {
   }
   log.rotate = values.boolean("enable-log-rotation");
   if (!log.rotate) return "";
-  if (log.outputs.size() > 1 || has("default") || has("stderr") || has("stdout") ||
-      has("systemd/journal")) {
+  const size_t streams = has("default") + has("stderr") + has("stdout");
+  const size_t files = log.outputs.size() - streams;  // as in etcd, the journal counts as one
+  if (files > 1 || (files == 0 && streams == 1)) {
     return "--log-outputs requires a single file path when --enable-log-rotation is set";
   }
   return read_rotation(values.text("log-rotation-config-json"), log);

@@ -297,6 +297,17 @@ TEST(Load, SealedSnapshotsNeedKeys) {
       run({{"--encryption-config=/e"}, {}, ""}).config.values.boolean("encryption-seal-snapshots"));
 }
 
+TEST(Load, LogRotationTakesOneFileBesideTheStreams) {
+  const auto accepts = [](const std::string& outputs) {
+    return run({{"--enable-log-rotation", "--log-outputs=" + outputs}, {}, ""}).exit_code == -1;
+  };
+  EXPECT_TRUE(accepts("stderr,/a.log"));
+  EXPECT_TRUE(accepts("stdout,stderr,/a.log"));
+  EXPECT_TRUE(accepts("stdout,stderr"));
+  EXPECT_FALSE(accepts("stderr"));
+  EXPECT_FALSE(accepts("stderr,/a.log,/b.log"));
+}
+
 TEST(Load, LogRotation) {
   auto rotation = [](const std::string& json) {
     return run(
