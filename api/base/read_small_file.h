@@ -1,7 +1,7 @@
-// Reads a file that a server keeps for itself, and that is short unless it is damaged.
+// Reads a file that is short unless it is damaged or the wrong one, such as a key or a token.
 #pragma once
 
-#include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -11,13 +11,14 @@
 
 namespace keelson::base {
 
-// At most its first MiB. Blocks. Thread-safe.
+// Fails if it has more than 4 MiB. Blocks. Thread-safe.
 inline absl::StatusOr<std::string> read_small_file(FileSystem& files, const std::string& path) {
-  constexpr uint64_t kMaxBytes = uint64_t{1} << 20;
+  constexpr uint64_t kMaxBytes = uint64_t{4} << 20;
   KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, files.open(path, OpenMode::kRead, 0));
   KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
+  if (size > kMaxBytes) return io_error(EFBIG, "read " + path);
   std::string text;
-  KEELSON_RETURN_IF_ERROR(file->read_at(0, std::min(size, kMaxBytes), text));
+  KEELSON_RETURN_IF_ERROR(file->read_at(0, size, text));
   return text;
 }
 

@@ -7,24 +7,18 @@
 #include "absl/strings/str_split.h"
 #include "api/base/duration_text.h"
 #include "api/base/status.h"
+#include "api/base/read_small_file.h"
 
 namespace keelson::auth {
 namespace {
 
-absl::Status read_key_file(base::FileSystem& files, const std::string& path, std::string& out) {
-  constexpr size_t kMaxBytes = 1 << 20;
-  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
-                           files.open(path, base::OpenMode::kRead, 0));
-  KEELSON_RETURN_IF_ERROR(file->read_at(0, kMaxBytes + 1, out));
-  if (out.size() > kMaxBytes) return absl::InvalidArgumentError(path + " is larger than 1 MiB");
-  return absl::OkStatus();
-}
-
 absl::Status set_jwt_option(const std::string& name, const std::string& value,
                             base::FileSystem& files, TokenOptions& out) {
-  if (name == "pub-key") return read_key_file(files, value, out.public_key);
-  if (name == "priv-key") return read_key_file(files, value, out.private_key);
-  if (name == "sign-method") {
+  if (name == "pub-key") {
+    KEELSON_ASSIGN_OR_RETURN(out.public_key, base::read_small_file(files, value));
+  } else if (name == "priv-key") {
+    KEELSON_ASSIGN_OR_RETURN(out.private_key, base::read_small_file(files, value));
+  } else if (name == "sign-method") {
     out.sign_method = value;
   } else if (name == "ttl") {
     const std::optional<base::Duration> ttl = base::parse_duration(value);

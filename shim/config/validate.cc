@@ -176,34 +176,25 @@ std::string read_log(const Values& values, LogConfig& log) {
   return read_rotation(values.text("log-rotation-config-json"), log);
 }
 
-void read_tls(const Values& values, ClientTls& tls) {
-  tls.cert_file = values.text("cert-file");
-  tls.key_file = values.text("key-file");
-  tls.trusted_ca_file = values.text("trusted-ca-file");
-  tls.crl_file = values.text("client-crl-file");
-  tls.client_cert_auth = values.boolean("client-cert-auth");
-  tls.allowed_common_names = values.list("yaml:allowed-cn");
-  tls.allowed_hostnames = values.list("client-cert-allowed-hostname");
+// `side` is "" for clients, and "peer-" for peers.
+void read_tls(const Values& values, const std::string& side, ClientTls& tls) {
+  const bool is_peer = !side.empty();
+  tls.cert_file = values.text(side + "cert-file");
+  tls.key_file = values.text(side + "key-file");
+  tls.trusted_ca_file = values.text(side + "trusted-ca-file");
+  tls.crl_file = values.text(is_peer ? "peer-crl-file" : "client-crl-file");
+  tls.client_cert_auth = values.boolean(side + "client-cert-auth");
+  tls.allowed_common_names = values.list(is_peer ? "peer-cert-allowed-cn" : "yaml:allowed-cn");
+  tls.allowed_hostnames = values.list(is_peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname");
   tls.cipher_suites = values.list("cipher-suites");
   tls.min_version = values.text("tls-min-version");
   tls.max_version = values.text("tls-max-version");
-  tls.auto_tls = values.boolean("auto-tls");
+  tls.auto_tls = values.boolean(side + "auto-tls");
   tls.self_signed_years = values.number("self-signed-cert-validity");
 }
 
 void read_peer_tls(const Values& values, PeerTls& tls) {
-  tls.cert_file = values.text("peer-cert-file");
-  tls.key_file = values.text("peer-key-file");
-  tls.trusted_ca_file = values.text("peer-trusted-ca-file");
-  tls.crl_file = values.text("peer-crl-file");
-  tls.client_cert_auth = values.boolean("peer-client-cert-auth");
-  tls.allowed_common_names = values.list("peer-cert-allowed-cn");
-  tls.allowed_hostnames = values.list("peer-cert-allowed-hostname");
-  tls.cipher_suites = values.list("cipher-suites");
-  tls.min_version = values.text("tls-min-version");
-  tls.max_version = values.text("tls-max-version");
-  tls.auto_tls = values.boolean("peer-auto-tls");
-  tls.self_signed_years = values.number("self-signed-cert-validity");
+  read_tls(values, "peer-", tls);
   tls.check_origin = !values.boolean("peer-skip-client-san-verification");
   tls.client_cert_file = values.text("peer-client-cert-file");
   tls.client_key_file = values.text("peer-client-key-file");
@@ -350,7 +341,7 @@ void fill(Config& config) {
   config.limits.max_request_bytes = values.number("max-request-bytes");
   config.limits.max_concurrent_streams = streams(values);
   config.gates = resolve_gates(values.text("feature-gates"));
-  read_tls(values, config.tls);
+  read_tls(values, "", config.tls);
   read_peer_tls(values, config.peer_tls);
 }
 

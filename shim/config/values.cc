@@ -5,6 +5,7 @@
 #include <limits>
 #include <optional>
 #include <type_traits>
+#include <charconv>
 
 #include "absl/strings/str_join.h"
 #include "api/base/check.h"
@@ -107,17 +108,11 @@ std::string check(const FlagSpec& spec, std::string_view text, std::string& out)
   return error.empty() ? "" : error + "; expected " + valid_forms(spec);
 }
 
-int digit_value(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  char lower = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : 99;
-}
-
 // Cuts "0x", "0o", "0b" or a leading "0" off and tells the base.
-unsigned take_base(std::string_view& text) {
+int take_base(std::string_view& text) {
   if (text.size() < 2 || text[0] != '0') return 10;
   char kind = static_cast<char>(std::tolower(static_cast<unsigned char>(text[1])));
-  unsigned base = kind == 'x' ? 16 : kind == 'o' ? 8 : kind == 'b' ? 2 : 0;
+  int base = kind == 'x' ? 16 : kind == 'o' ? 8 : kind == 'b' ? 2 : 0;
   text.remove_prefix(base == 0 ? 1 : 2);
   return base == 0 ? 8 : base;
 }
@@ -182,26 +177,16 @@ bool parse_bool(std::string_view text, bool& out) {
 
 ParseStatus parse_unsigned(std::string_view text, uint64_t& out) {
   out = 0;
-  if (text.empty()) return ParseStatus::kSyntax;
-  bool prefixed = text.size() > 1 && text[0] == '0';
-  unsigned base = take_base(text);
   // Underscores stand between digits, or between the prefix and the first digit.
-  bool after_digit = prefixed;
-  bool any = false, range = false;
-  for (char c : text) {
-    if (c == '_') {
-      if (!after_digit) return ParseStatus::kSyntax;
-      after_digit = false;
-      continue;
-    }
-    unsigned digit = static_cast<unsigned>(digit_value(c));
-    if (digit >= base) return ParseStatus::kSyntax;
-    any = after_digit = true;
-    range |= __builtin_mul_overflow(out, uint64_t{base}, &out);
-    range |= __builtin_add_overflow(out, uint64_t{digit}, &out);
-  }
-  if (!any || !after_digit) return ParseStatus::kSyntax;
-  return range ? ParseStatus::kRange : ParseStatus::kOk;
+  if (text.starts_with('_') || text.ends_with('_') || text.find("__") != std::string_view::npos)
+    return ParseStatus::kSyntax;
+  const int base = take_base(text);
+  std::string digits(text);
+  std::erase(digits, '_');
+  const char* const last = digits.data() + digits.size();
+  const auto [end, error] = std::from_chars(digits.data(), last, out, base);
+  if (end != last || error == std::errc::invalid_argument) return ParseStatus::kSyntax;
+  return error == std::errc() ? ParseStatus::kOk : ParseStatus::kRange;
 }
 
 ParseStatus parse_signed(std::string_view text, int64_t& out) {

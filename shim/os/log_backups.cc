@@ -12,6 +12,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/time/time.h"
+#include "shim/os/log_record.h"
 
 namespace keelson::os {
 namespace {
@@ -41,11 +42,7 @@ LogBackups::LogBackups(const std::string& log_path, const RotationOptions& optio
 
 std::string LogBackups::next_path() const {
   const absl::Time now = absl::UnixEpoch() + absl::FromChrono(clock_.wall().since_epoch);
-  // The C library's zone, which the records have. Abseil's does not know every form of TZ.
-  const time_t seconds = absl::ToTimeT(now);
-  tm local{};
-  if (options_.local_time) localtime_r(&seconds, &local);
-  const absl::TimeZone zone = absl::FixedTimeZone(static_cast<int>(local.tm_gmtoff));
+  const absl::TimeZone zone = options_.local_time ? local_zone_at(now) : absl::UTCTimeZone();
   return folder_ / (prefix_ + absl::FormatTime(kBackupTimeFormat, now, zone) + extension_);
 }
 

@@ -70,22 +70,17 @@ std::string_view level_name(base::LogLevel level) {
 }
 
 std::string timestamp(base::WallTime time) {
-  auto micros = std::chrono::floor<std::chrono::microseconds>(time.since_epoch);
-  auto whole = std::chrono::floor<std::chrono::seconds>(micros);
-  time_t seconds = static_cast<time_t>(whole.count());
+  const absl::Time moment = absl::FromUnixNanos(time.since_epoch.count());
+  const absl::TimeZone zone = local_zone_at(moment);
+  const bool is_utc = zone.At(moment).offset == 0;
+  return absl::FormatTime(is_utc ? "%Y-%m-%dT%H:%M:%E6SZ" : "%Y-%m-%dT%H:%M:%E6S%z", moment, zone);
+}
+
+absl::TimeZone local_zone_at(absl::Time moment) {
+  const time_t seconds = absl::ToTimeT(moment);
   tm local{};
   localtime_r(&seconds, &local);
-  char buffer[80];
-  int size = std::snprintf(buffer, sizeof buffer, "%04d-%02d-%02dT%02d:%02d:%02d.%06d",
-                           local.tm_year + 1900, local.tm_mon + 1, local.tm_mday, local.tm_hour,
-                           local.tm_min, local.tm_sec, static_cast<int>((micros - whole).count()));
-  std::string out(buffer, static_cast<size_t>(size));
-  long offset = local.tm_gmtoff / 60;
-  if (offset == 0) return out + "Z";
-  long magnitude = std::labs(offset);
-  std::snprintf(buffer, sizeof buffer, "%c%02ld%02ld", offset < 0 ? '-' : '+', magnitude / 60,
-                magnitude % 60);
-  return out + buffer;
+  return absl::FixedTimeZone(static_cast<int>(local.tm_gmtoff));
 }
 
 std::string json_line(const LogRecord& record) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "api/base/log.h"
+#include "absl/time/time.h"
 
 namespace keelson::os {
 
@@ -21,6 +22,8 @@ std::string_view level_name(base::LogLevel level);
 
 // "2006-01-02T15:04:05.000000Z", or a numeric offset where the local zone is not UTC.
 std::string timestamp(base::WallTime time);
+// The C library's zone, since Abseil's does not know every form of TZ.
+absl::TimeZone local_zone_at(absl::Time moment);
 
 // One JSON object and a newline: level, ts, caller, msg, then the fields in their order. Durations
 // are strings ("1.5s"); bytes that are no UTF-8 become U+FFFD, so a line is always valid JSON.

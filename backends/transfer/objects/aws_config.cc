@@ -8,12 +8,12 @@
 #include "absl/strings/ascii.h"
 #include "api/base/status.h"
 #include "backends/transfer/objects/text.h"
+#include "api/base/read_small_file.h"
 
 namespace keelson::objects {
 
 namespace {
 
-constexpr uint64_t kMaxConfigBytes = 4 << 20;
 
 // "profile a" of "[ profile  a ] # comment".
 std::string section_name(std::string_view line) {
@@ -59,9 +59,9 @@ std::string read_shared_file(base::FileSystem& files, const Environment& environ
     if (home.empty()) return "";
     path.replace(0, 1, home);
   }
-  std::string text;
-  const absl::Status error = read_small_file(files, path, text);
-  if (error.ok()) return text;
+  const absl::StatusOr<std::string> text = base::read_small_file(files, path);
+  if (text.ok()) return *text;
+  const absl::Status& error = text.status();
   if (base::errno_of(error) != ENOENT && base::errno_of(error) != ENOTDIR)
     profile.unreadable.Update(error);
   return "";
@@ -129,14 +129,6 @@ absl::StatusOr<bool> is_virtual_hosted(const S3Url& url, const Profile& profile,
 std::string Profile::operator[](const std::string& setting) const {
   const auto found = settings.find(setting);
   return found == settings.end() ? "" : found->second;
-}
-
-absl::Status read_small_file(base::FileSystem& files, const std::string& path, std::string& out) {
-  KEELSON_ASSIGN_OR_RETURN(const std::unique_ptr<base::File> file,
-                           files.open(path, base::OpenMode::kRead, 0));
-  KEELSON_ASSIGN_OR_RETURN(const uint64_t size, file->size());
-  if (size > kMaxConfigBytes) return base::io_error(EFBIG, "read " + path);
-  return file->read_at(0, size, out);
 }
 
 Profile read_profile(base::FileSystem& files, const Environment& environment) {

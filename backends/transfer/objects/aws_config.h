@@ -26,9 +26,6 @@ struct Profile {
 // Reads the files. A missing file or profile has no settings.
 Profile read_profile(base::FileSystem& files, const Environment& environment);
 
-// A whole configuration or token file, of at most 4 MiB.
-absl::Status read_small_file(base::FileSystem& files, const std::string& path, std::string& out);
-
 // Where requests go.
 struct S3Address {
   std::string region;

@@ -10,6 +10,7 @@
 #include "backends/transfer/objects/reply.h"
 #include "backends/transfer/objects/text.h"
 #include "backends/transfer/objects/url.h"
+#include "api/base/read_small_file.h"
 
 namespace keelson::objects {
 
@@ -39,11 +40,12 @@ absl::StatusOr<std::string> authorization_token(const Environment& environment,
   std::string token = first_variable(environment, {"AWS_CONTAINER_AUTHORIZATION_TOKEN"});
   const std::string path = first_variable(environment, {"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"});
   if (!path.empty()) {
-    if (const absl::Status error = read_small_file(files, path, token); !error.ok()) {
+    const absl::StatusOr<std::string> text = base::read_small_file(files, path);
+    if (!text.ok()) {
       return absl::UnauthenticatedError("cannot read the authorization token: " +
-                                        base::error_text(error));
+                                        base::error_text(text.status()));
     }
-    token = std::string(trim(token));
+    token = trim(*text);
     if (token.empty()) return absl::UnauthenticatedError(path + " is empty");
   }
   if (std::ranges::all_of(token, absl::ascii_isprint)) return token;

@@ -8,6 +8,7 @@
 #include "backends/transfer/objects/aws_config.h"
 #include "backends/transfer/objects/reply.h"
 #include "backends/transfer/objects/text.h"
+#include "api/base/read_small_file.h"
 
 namespace keelson::objects {
 
@@ -134,12 +135,12 @@ absl::StatusOr<TemporaryCredentials> CredentialSource::assume_role(const WebIden
   if (identity.role_arn.empty()) {
     return absl::UnauthenticatedError("a web identity token needs AWS_ROLE_ARN or role_arn");
   }
-  std::string file;
-  if (const absl::Status error = read_small_file(files_, identity.token_file, file); !error.ok()) {
+  const absl::StatusOr<std::string> file = base::read_small_file(files_, identity.token_file);
+  if (!file.ok()) {
     return absl::UnauthenticatedError("cannot read the web identity token: " +
-                                      base::error_text(error));
+                                      base::error_text(file.status()));
   }
-  const std::string token(trim(file));
+  const std::string token(trim(*file));
   if (token.empty()) return absl::UnauthenticatedError(identity.token_file + " is empty");
   const std::string form = encode_query(
       {{"Action", "AssumeRoleWithWebIdentity"},

@@ -3,7 +3,6 @@
 // Schema changes commit at once there, so the table stays marked while it is filled, in as many
 // transactions as that takes. The mark is another name for the column old_value, which kine reads
 // when it starts.
-#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -60,14 +59,8 @@ class MysqlKineTable final : public KineTable {
   }
 
   absl::Status insert(std::span<const KineRow> rows) override {
-    auto row = rows.begin();
-    const auto next = [&](std::span<sql::Param> columns) {
-      if (row == rows.end()) return false;
-      std::ranges::copy(columns_of(*row++), columns.begin());
-      return true;
-    };
     batch_ends_.push_back(rows.back().id);
-    return session_->transaction([&] { return session_->insert_rows("kine", kKineColumns, next); });
+    return session_->transaction([&] { return insert_kine_rows(*session_, rows); });
   }
 
   absl::Status fill_old_values() override {

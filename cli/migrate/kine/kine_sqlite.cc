@@ -1,5 +1,4 @@
 // kine's table in an SQLite file.
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -65,13 +64,7 @@ class SqliteKineTable final : public KineTable {
   }
 
   absl::Status insert(std::span<const KineRow> rows) override {
-    auto row = rows.begin();
-    const auto next = [&](std::span<sql::Param> columns) {
-      if (row == rows.end()) return false;
-      std::ranges::copy(columns_of(*row++), columns.begin());
-      return true;
-    };
-    return session_->insert_rows("kine", kKineColumns, next);
+    return insert_kine_rows(*session_, rows);
   }
 
   absl::Status commit() override {

@@ -1,6 +1,7 @@
 #include "cli/migrate/kine/kine_table.h"
 
 #include <array>
+#include <algorithm>
 
 #include "api/base/check.h"
 #include "api/base/status.h"
@@ -22,6 +23,15 @@ std::array<sql::Param, kKineColumns.size()> columns_of(const KineRow& row) {
           row.prev_revision,
           row.lease,
           sql::Bytes{row.value}};
+}
+
+absl::Status insert_kine_rows(sql::Session& session, std::span<const KineRow> rows) {
+  auto row = rows.begin();
+  return session.insert_rows("kine", kKineColumns, [&](std::span<sql::Param> columns) {
+    if (row == rows.end()) return false;
+    std::ranges::copy(columns_of(*row++), columns.begin());
+    return true;
+  });
 }
 
 absl::StatusOr<std::unique_ptr<KineTable>> open_kine(const Endpoint& endpoint, KineUse use,

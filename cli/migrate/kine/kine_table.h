@@ -22,6 +22,7 @@ namespace keelson::migrate {
 inline constexpr std::array<std::string_view, 8> kKineColumns = {
     "id", "name", "created", "deleted", "create_revision", "prev_revision", "lease", "value"};
 std::array<sql::Param, kKineColumns.size()> columns_of(const KineRow& row);
+absl::Status insert_kine_rows(sql::Session& session, std::span<const KineRow> rows);
 
 // Also the name of a PostgreSQL constraint, so at most 63 bytes.
 inline constexpr std::string_view kKineUnfinished =
