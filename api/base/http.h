@@ -2,11 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
-#include <optional>
-#include <string_view>
 
 #include "api/base/peer.h"
 

@@ -5,8 +5,8 @@
 #include <cmath>
 #include <limits>
 
-#include "api/base/check.h"
 #include "absl/strings/str_replace.h"
+#include "api/base/check.h"
 
 namespace keelson::base {
 
@@ -197,8 +197,7 @@ Histogram& Registry::histogram(std::string_view name, std::string_view help,
 void Registry::computed(std::string_view name, std::string_view help, bool as_counter,
                         std::function<double()> read, Vital vital) {
   const Lock lock(mutex_);
-  Series& series =
-      add(name, help, as_counter ? Type::kCounter : Type::kGauge, {}, vital);
+  Series& series = add(name, help, as_counter ? Type::kCounter : Type::kGauge, {}, vital);
   KEELSON_CHECK(!series.read && !series.counter && !series.gauge, "one way to read a series");
   series.read = std::move(read);
 }

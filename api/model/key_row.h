@@ -4,12 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string_view>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
-#include "api/model/record.h"
 #include "api/base/bytes.h"
+#include "api/model/record.h"
 
 namespace keelson::model {
 

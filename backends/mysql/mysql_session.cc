@@ -255,7 +255,8 @@ std::string MysqlSession::append_packet(bool own_transaction) const {
 // One packet holds the whole transaction, so no lock is held while this process could pause. It
 // needs no guard, because its INSERT has the condition {writable}.
 absl::StatusOr<sql::Position> MysqlSession::append(const sql::Append& batch) {
-  const std::string id = base::be64(static_cast<uint64_t>(batch.id.instance)) + base::be64(static_cast<uint64_t>(batch.id.counter));
+  const std::string id = base::be64(static_cast<uint64_t>(batch.id.instance)) +
+                         base::be64(static_cast<uint64_t>(batch.id.counter));
   const bool own_transaction = !std::exchange(open_, true);
   const sql::Param fence = batch.fence ? sql::Param(sql::Bytes{*batch.fence}) : sql::Param();
   std::optional<sql::Position> after;

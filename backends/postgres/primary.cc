@@ -7,9 +7,9 @@
 #include "absl/strings/str_join.h"
 #include "api/base/check.h"
 #include "api/base/conninfo.h"
+#include "api/base/socket_address.h"
 #include "api/base/status.h"
 #include "backends/postgres/settings.h"
-#include "api/base/socket_address.h"
 
 namespace keelson::postgres {
 
@@ -73,7 +73,8 @@ std::string describe_unknown_sibling(const std::vector<Attempt>& attempts, const
 Attempt connect_to_best_address(const ServerInfo& server, const std::string& preferred,
                                 const std::shared_ptr<sql::Sockets>& sockets) {
   std::vector<base::SocketAddress> addresses;
-  if (!server.host_name.empty()) addresses = base::look_up_host(server.host_name).value_or(addresses);
+  if (!server.host_name.empty())
+    addresses = base::look_up_host(server.host_name).value_or(addresses);
   if (addresses.size() < 2) return connect_and_ask(server.conninfo, sockets);
   std::ranges::stable_partition(addresses,
                                 [&](const auto& each) { return each.host() == preferred; });

@@ -23,7 +23,9 @@ bool should_finish_copy(const WalProgress& progress) {
 
 WalCheckpointer::WalCheckpointer(WriterLock& writer, const base::Clock& clock,
                                  base::Threads& threads, std::function<void()> on_due)
-    : writer_(writer), clock_(clock), worker_(threads, "sqlite-wal", [this, on_due = std::move(on_due)] {
+    : writer_(writer),
+      clock_(clock),
+      worker_(threads, "sqlite-wal", [this, on_due = std::move(on_due)] {
         if (due_.exchange(false)) on_due();
         return base::Worker::kWhenWoken;
       }) {

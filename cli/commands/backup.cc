@@ -3,9 +3,9 @@
 #include "api/proto/backup.grpc.pb.h"
 #include "cli/commands/backup_access.h"
 #include "cli/commands/backup_report.h"
+#include "cli/commands/call_server.h"
 #include "cli/commands/endpoint.h"
 #include "cli/commands/output.h"
-#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -13,7 +13,8 @@ absl::Status run_backup_now(const FlagValues& flags) {
   constexpr base::Duration kBackupTimeout = std::chrono::hours(24);
   KEELSON_ASSIGN_OR_RETURN(const client::Target target,
                            endpoint_target(flags, EndpointUse::kChange));
-  KEELSON_ASSIGN_OR_RETURN(const BackupNowResponse response, call_server(target, kBackupTimeout, &Backup::Stub::Now));
+  KEELSON_ASSIGN_OR_RETURN(const BackupNowResponse response,
+                           call_server(target, kBackupTimeout, &Backup::Stub::Now));
   const model::FullBackup backup{response.path(), response.revision(), response.time_ms(),
                                  response.size()};
   print_result(format_backup(backup, response.url(), wants_json(flags)));

@@ -11,10 +11,10 @@ namespace keelson::cli {
 
 // Fails as client::Connection::open() and call() do.
 template <class Stub, class Request, class Response>
-absl::StatusOr<Response> call_server(
-    const client::Target& target, base::Duration timeout,
-    grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Response*),
-    const std::type_identity_t<Request>& request = {}) {
+absl::StatusOr<Response> call_server(const client::Target& target, base::Duration timeout,
+                                     grpc::Status (Stub::*method)(grpc::ClientContext*,
+                                                                  const Request&, Response*),
+                                     const std::type_identity_t<Request>& request = {}) {
   KEELSON_ASSIGN_OR_RETURN(const auto connection, client::Connection::open(target, timeout));
   Stub stub(connection->channel());
   Response response;

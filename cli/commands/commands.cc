@@ -136,7 +136,8 @@ constexpr Command kCommands[] = {
     {.path = "encryption verify",
      .summary = "Check that a restarted server could decrypt all data",
      .description = "The server rereads its encryption configuration and decrypts the checkpoint "
-                    "and the log with it. The exit code is 1 if that fails, or if encryption is off on only some of the servers.",
+                    "and the log with it. The exit code is 1 if that fails, or if encryption is "
+                    "off on only some of the servers.",
      .flags = kEncryptionReportFlags,
      .handler = run_encryption_verify},
     {.path = "encryption inspect",

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "api/proto/diagnostics.grpc.pb.h"
+#include "cli/commands/call_server.h"
 #include "cli/commands/diagnostics_tables.h"
 #include "cli/commands/endpoint.h"
 #include "cli/commands/json_text.h"
@@ -14,7 +15,6 @@
 #include "shim/client/connection.h"
 #include "shim/config/mask.h"
 #include "shim/diagnostics/doctor/checks.h"
-#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -31,7 +31,8 @@ constexpr base::Duration kComparisonTimeout = std::chrono::minutes(3);
 absl::StatusOr<DoctorReport> request_doctor_report(const client::Target& target,
                                                    const DoctorRequest& request) {
   const base::Duration timeout = request.compare_data() ? kComparisonTimeout : kDoctorTimeout;
-  KEELSON_ASSIGN_OR_RETURN(const DiagnosticsResponse response, call_server(target, timeout, &Diagnostics::Stub::Doctor, request));
+  KEELSON_ASSIGN_OR_RETURN(const DiagnosticsResponse response,
+                           call_server(target, timeout, &Diagnostics::Stub::Doctor, request));
   return diagnostics::parse_doctor_report(response.report_json());
 }
 

@@ -2,15 +2,15 @@
 
 #include <chrono>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "api/proto/encryption.grpc.pb.h"
+#include "cli/commands/call_server.h"
 #include "cli/commands/doctor.h"
 #include "cli/commands/encryption_report.h"
 #include "cli/commands/endpoint.h"
 #include "cli/commands/password_prompt.h"
 #include "cli/commands/runtime.h"
-#include "absl/strings/str_cat.h"
-#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -44,7 +44,8 @@ absl::Status call_servers(const FlagValues& flags, EndpointUse use, auto method,
   const bool rotates = use == EndpointUse::kChange;
   if (rotates) KEELSON_RETURN_IF_ERROR(check_no_member_is_left_out(flags, client_flags));
   const auto call = [&](const Endpoint& server, std::string& output) -> absl::Status {
-    KEELSON_ASSIGN_OR_RETURN(const auto response, call_server(server.target, kEncryptionTimeout, method));
+    KEELSON_ASSIGN_OR_RETURN(const auto response,
+                             call_server(server.target, kEncryptionTimeout, method));
     output = format(response);
     return absl::OkStatus();
   };
@@ -69,11 +70,12 @@ absl::Status run_encryption_verify(const FlagValues& flags) {
     if (response.disabled()) return kEncryptionIsOff;
     return "All " + count + " encrypted values can be decrypted.\n";
   };
-  KEELSON_RETURN_IF_ERROR(call_servers(flags, EndpointUse::kReadEach, &Encryption::Stub::Verify, format));
+  KEELSON_RETURN_IF_ERROR(
+      call_servers(flags, EndpointUse::kReadEach, &Encryption::Stub::Verify, format));
   if (encrypting == 0 || not_encrypting == 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "encryption at rest is off on ", not_encrypting, " of ", encrypting + not_encrypting,
-      " servers; restart them with --encryption-config"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("encryption at rest is off on ", not_encrypting, " of ",
+                   encrypting + not_encrypting, " servers; restart them with --encryption-config"));
 }
 
 absl::Status run_encryption_rotate(const FlagValues& flags) {

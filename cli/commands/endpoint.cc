@@ -11,6 +11,7 @@
 #include "api/base/bytes.h"
 #include "api/base/utf8.h"
 #include "api/proto/rpc.grpc.pb.h"
+#include "cli/commands/call_server.h"
 #include "cli/commands/json_text.h"
 #include "cli/commands/output.h"
 #include "cli/commands/password_prompt.h"
@@ -18,7 +19,6 @@
 #include "shim/client/call_status.h"
 #include "shim/config/mask.h"
 #include "shim/config/text.h"
-#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 

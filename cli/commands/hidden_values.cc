@@ -1,9 +1,9 @@
 #include "cli/commands/hidden_values.h"
 
 #include "api/proto/encryption.grpc.pb.h"
+#include "cli/commands/call_server.h"
 #include "cli/commands/output.h"
 #include "shim/console/value_policy.h"
-#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 

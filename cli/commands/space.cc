@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "api/proto/diagnostics.grpc.pb.h"
+#include "cli/commands/call_server.h"
 #include "cli/commands/diagnostics_tables.h"
 #include "cli/commands/endpoint.h"
 #include "cli/commands/json_text.h"
@@ -14,7 +15,6 @@
 #include "cli/commands/store_flags.h"
 #include "shim/client/connection.h"
 #include "shim/diagnostics/space_scan.h"
-#include "cli/commands/call_server.h"
 
 namespace keelson::cli {
 
@@ -48,7 +48,9 @@ absl::StatusOr<SpaceReport> request_space_report(const client::Target& target,
   request.set_resources(static_cast<uint32_t>(limits.resources));
   request.set_namespaces(static_cast<uint32_t>(limits.namespaces));
   request.set_keys(static_cast<uint32_t>(limits.keys));
-  KEELSON_ASSIGN_OR_RETURN(const DiagnosticsResponse response, call_server(target, kSpaceReportTimeout, &Diagnostics::Stub::Inspect, request));
+  KEELSON_ASSIGN_OR_RETURN(
+      const DiagnosticsResponse response,
+      call_server(target, kSpaceReportTimeout, &Diagnostics::Stub::Inspect, request));
   return diagnostics::parse_space_report(response.report_json());
 }
 

@@ -5,11 +5,11 @@
 #include "api/base/bytes.h"
 #include "api/base/status.h"
 #include "api/base/wire.h"
+#include "api/model/key_row.h"
 #include "api/model/key_value.h"
 #include "backends/contract/formats/auth_rows.h"
 #include "backends/contract/formats/restored_from.h"
 #include "cli/migrate/bump.h"
-#include "api/model/key_row.h"
 
 namespace keelson::backup {
 

@@ -76,9 +76,8 @@ func TestVerifyFailsWhileOnlySomeMembersEncrypt(t *testing.T) {
 		if i > 0 {
 			expectOutput(t, 1, fmt.Sprintf("encryption at rest is off on %d of 3 servers", 3-i), verify...)
 		}
-		member.Stop()
 		member.Flags = append(member.Flags, "--encryption-config="+config)
-		member.Start()
+		harness.Must(t, member.Restart())
 	}
 	expectOutput(t, 0, "can be decrypted", verify...)
 }

@@ -35,19 +35,4 @@ const char* violated_invariant(const Raft& raft) {
   return nullptr;
 }
 
-const char* violated_log_invariant(const Raft& raft) {
-  const Log& log = raft.log();
-  Term term = log.before().term;
-  int changes = 0;
-  for (Index i = log.before().index.next(); i <= log.last().index; i = i.next()) {
-    const Entry& entry = log.at(i);
-    if (entry.term < term) return "I4: terms never decrease along the log";
-    term = entry.term;
-    if (i > raft.commit() && entry.type != EntryType::kNormal) ++changes;
-  }
-  if (term > raft.term()) return "I4: no entry's term exceeds the current term";
-  if (changes > 1) return "I5: at most one configuration change is uncommitted";
-  return nullptr;
-}
-
 }  // namespace keelson::core

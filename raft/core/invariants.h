@@ -8,7 +8,7 @@
 //        themselves.
 //   I3   A leader tracks the progress of every other member: match < next, and match <= last.
 //
-// Checked on each member in tests, which can afford to scan the whole log:
+// Checked by scanning the log of each member, in tests (tests/support/raft_log_rules.h):
 //
 //   I4   Terms never decrease along the log, and none exceeds the current term (3.5).
 //   I5   At most one configuration change is not known to be committed, because two could create
@@ -41,8 +41,5 @@ namespace keelson::core {
 
 // Checks I1 to I3 in O(members). Returns a description of the violated invariant, or null.
 const char* violated_invariant(const Raft& raft);
-
-// Likewise for I4 and I5, in O(entries).
-const char* violated_log_invariant(const Raft& raft);
 
 }  // namespace keelson::core

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "api/base/check.h"
+#include "api/base/worker.h"
 #include "raft/peer/peer_set.h"
 #include "raft/peer/raft_handlers.h"
-#include "api/base/worker.h"
 
 namespace keelson::peer {
 namespace {

@@ -30,7 +30,8 @@ class StreamReader::Receiver final : public base::HttpReceiver {
   void on_head(base::HttpResponse head) override {
     status_ = head.status;
     const std::string own_cluster = base::hex_id(peer_.context.identity.cluster.value());
-    unknown_sender_ = status_ == 404 && base::header(head.headers, "x-etcd-cluster-id") == own_cluster;
+    unknown_sender_ =
+        status_ == 404 && base::header(head.headers, "x-etcd-cluster-id") == own_cluster;
     if (status_ != 200) return;
     frames_ = make_reader(reader_->kind_, peer_.context.identity.self, peer_.id);
     peer_.set_incoming_stream(reader_->kind_, address_.url);

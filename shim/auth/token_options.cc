@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_split.h"
 #include "api/base/duration_text.h"
-#include "api/base/status.h"
 #include "api/base/read_small_file.h"
+#include "api/base/status.h"
 
 namespace keelson::auth {
 namespace {

@@ -19,10 +19,10 @@
 #include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "api/base/check.h"
-#include "api/base/status.h"
-#include "shim/client/tls_credentials.h"
 #include "api/base/socket_address.h"
+#include "api/base/status.h"
 #include "api/base/text.h"
+#include "shim/client/tls_credentials.h"
 
 namespace keelson::client {
 

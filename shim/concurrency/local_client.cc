@@ -127,7 +127,7 @@ void LocalClient::undo(const etcdserverpb::TxnRequest& request,
 
 void LocalClient::undo_as_server(const etcdserverpb::TxnRequest& request,
                                  Callback<etcdserverpb::TxnResponse> done) {
-  // A user in the entry would end the anonymous access that --force-disable-auth can give.
+  // Like any request, it names a user only while auth is enabled.
   auth::Identity server;
   if (context_.store.auth_required())
     server = {.user = std::string(model::kRootUser), .auth_revision = model::kAnyAuthRevision};

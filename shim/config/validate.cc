@@ -185,7 +185,8 @@ void read_tls(const Values& values, const std::string& side, ClientTls& tls) {
   tls.crl_file = values.text(is_peer ? "peer-crl-file" : "client-crl-file");
   tls.client_cert_auth = values.boolean(side + "client-cert-auth");
   tls.allowed_common_names = values.list(is_peer ? "peer-cert-allowed-cn" : "yaml:allowed-cn");
-  tls.allowed_hostnames = values.list(is_peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname");
+  tls.allowed_hostnames =
+      values.list(is_peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname");
   tls.cipher_suites = values.list("cipher-suites");
   tls.min_version = values.text("tls-min-version");
   tls.max_version = values.text("tls-max-version");

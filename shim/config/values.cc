@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 #include <limits>
 #include <optional>
 #include <type_traits>
-#include <charconv>
 
 #include "absl/strings/str_join.h"
 #include "api/base/check.h"

@@ -82,7 +82,8 @@ base::HttpResponse asset_response(std::string_view path) {
 // The browser would not let another site read the response, but it would send the certificate and
 // make the server do the work.
 bool is_from_other_site(const base::HttpRequest& request) {
-  const std::string_view site = base::find_header(request.headers, "sec-fetch-site").value_or("none");
+  const std::string_view site =
+      base::find_header(request.headers, "sec-fetch-site").value_or("none");
   return site != "none" && site != "same-origin";
 }
 

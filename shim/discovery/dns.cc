@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/base/status.h"
 #include "api/base/socket_address.h"
+#include "api/base/status.h"
 #include "api/base/url.h"
 
 namespace keelson::discovery {

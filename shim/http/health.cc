@@ -38,13 +38,15 @@ std::string alarm_reason(model::StoreHealth& store, const std::vector<std::strin
 }
 
 transport::HttpResponse health_response(const std::string& reason) {
-  if (!reason.empty()) return base::text_response(503, R"({"health":"false","reason":")" + reason + "\"}\n");
+  if (!reason.empty())
+    return base::text_response(503, R"({"health":"false","reason":")" + reason + "\"}\n");
   return {200, {{"content-type", "text/plain; charset=utf-8"}}, R"({"health":"true","reason":""})"};
 }
 }  // namespace
 
 transport::HttpResponse while_starting(std::string_view path, const Query& query) {
-  if (path == "/livez" || path == "/livez/serializable_read") return base::text_response(200, "ok\n");
+  if (path == "/livez" || path == "/livez/serializable_read")
+    return base::text_response(200, "ok\n");
   // The serializable form is the liveness probe of older kubeadm manifests.
   if (path == "/health")
     return health_response(query.first("serializable") == "true" ? "" : "STARTING");

@@ -87,8 +87,9 @@ class Router {
 
   void serve_client(HttpRequest request, Respond respond) {
     if (!host_allowed(request)) {
-      respond(base::text_response(421, "unrecognized Host \"" + std::string(base::header(request.headers, "host")) +
-                             "\": it is not in --host-whitelist\n"));
+      respond(base::text_response(421, "unrecognized Host \"" +
+                                           std::string(base::header(request.headers, "host")) +
+                                           "\": it is not in --host-whitelist\n"));
       return;
     }
     Respond with_cors = [this, origin = std::string(base::header(request.headers, "origin")),
@@ -141,9 +142,10 @@ class Router {
       return {307, {{"location", std::move(path)}}, ""};
     }
     if (ready_ && has_ignored_common_name(request)) {
-      return base::text_response(400,
-                   "CommonName of client sending a request against gateway will be ignored and not "
-                   "used as expected\n");
+      return base::text_response(
+          400,
+          "CommonName of client sending a request against gateway will be ignored and not "
+          "used as expected\n");
     }
     return {503,
             {{"content-type", "application/json"}},
@@ -153,7 +155,8 @@ class Router {
   bool host_allowed(const HttpRequest& request) const {
     if (request.peer.tls || options_.host_whitelist.empty()) return true;
     if (contains(options_.host_whitelist, "*")) return true;
-    return contains(options_.host_whitelist, host_only(std::string(base::header(request.headers, "host"))));
+    return contains(options_.host_whitelist,
+                    host_only(std::string(base::header(request.headers, "host"))));
   }
 
   void add_cors(const std::string& origin, base::Metadata& headers) const {

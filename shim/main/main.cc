@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "api/base/build_info.h"
+#include "api/base/errno_text.h"
 #include "api/base/etcd_version.h"
 #include "api/base/status.h"
 #include "cli/commands/cli.h"
@@ -30,7 +31,6 @@
 #include "shim/os/process.h"
 #include "shim/os/signals.h"
 #include "shim/os/system.h"
-#include "api/base/errno_text.h"
 
 #ifdef KEELSON_ASAN
 #include <sanitizer/lsan_interface.h>

@@ -8,6 +8,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "api/base/bytes.h"
 #include "api/base/status.h"
+#include "api/base/url.h"
 #include "api/base/waiter.h"
 #include "backends/native/database/checkpoint_file.h"
 #include "backends/native/startup/bootstrap.h"
@@ -46,7 +47,6 @@
 #include "shim/tracing/tracing.h"
 #include "shim/transport/tls/self_signed.h"
 #include "shim/watch/hub.h"
-#include "api/base/url.h"
 
 namespace keelson::main {
 
@@ -369,7 +369,8 @@ absl::Status run_store(Startup& startup, const Runtime& runtime, const Lifecycle
   if (startup.flags().boolean("fair-scheduling")) context.scheduler = &scheduler;
   if (startup.flags().is_set("emulated-etcd-version"))
     context.status_version = startup.flags().text("emulated-etcd-version");
-  crypt::Control encryption(key_manager, runtime.threads, runtime.clock, startup.encryption_warning);
+  crypt::Control encryption(key_manager, runtime.threads, runtime.clock,
+                            startup.encryption_warning);
   add_methods(front_end.methods, context, hub, encryption);
   concurrency::Services locks(front_end.methods, context, hub, runtime.threads);
   Operations operations({startup, runtime, *log, *store, sinks, hub, authenticator, key_manager,

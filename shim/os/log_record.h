@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "api/base/log.h"
 #include "absl/time/time.h"
+#include "api/base/log.h"
 
 namespace keelson::os {
 

@@ -14,10 +14,10 @@
 #include <mutex>
 #include <system_error>
 
+#include "api/base/errno_text.h"
 #include "api/base/worker.h"
 #include "shim/os/log_backups.h"
 #include "shim/os/system.h"
-#include "api/base/errno_text.h"
 
 namespace keelson::os {
 

@@ -10,7 +10,6 @@
 
 #include "api/base/errno_text.h"
 
-
 namespace keelson::os {
 
 std::string notify(const std::string& address, std::string_view state) {

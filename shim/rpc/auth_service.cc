@@ -31,7 +31,7 @@ namespace pb = etcdserverpb;
 
 void propose_auth(ServiceContext& context, CallPtr call, AuthKind kind, std::string message,
                   const Identity& identity) {
-  // While --force-disable-auth admits anonymous clients, even a rejected entry would end that.
+  // Applying the entry would fail in the same way, and anonymous clients must not fill the log.
   if (identity.user.empty() && context.store.auth_rules()->enabled()) {
     return fail(*call, Error::kUserEmpty);
   }

@@ -140,7 +140,8 @@ class RealServer final : public Server {
   std::vector<std::unique_ptr<base::Thread>> running_;
   size_t next_loop_ = 0;
   std::unique_ptr<Names> names_ = std::make_unique<Names>(threads_);
-  std::unique_ptr<ClientOrigins> origins_ = std::make_unique<ClientOrigins>(threads_, shared_->clock);
+  std::unique_ptr<ClientOrigins> origins_ =
+      std::make_unique<ClientOrigins>(threads_, shared_->clock);
 };
 
 }  // namespace

@@ -43,7 +43,9 @@ class Call : public base::Requester {
   virtual const Peer& peer() const = 0;
   virtual std::optional<base::MonotonicTime> deadline() const = 0;
   // The first value of a header of the request, "" without it. The view lives as long as the call.
-  virtual std::string_view header(std::string_view name) const { return base::header(metadata(), name); }
+  virtual std::string_view header(std::string_view name) const {
+    return base::header(metadata(), name);
+  }
   // Metadata of ours: initial before the first send() or finish(), trailing before finish(). Values
   // of names that end in "-bin" are any bytes, the transport encodes them.
   virtual void add_initial_metadata(std::string, std::string) {}

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "raft/core/invariants.h"
+#include "tests/support/raft_log_rules.h"
 
 namespace keelson::sim {
 
@@ -18,7 +19,7 @@ void RaftRules::look(const core::Raft& raft, uint64_t life) {
   const MemberId self = raft.config().self;
   Known& known = known_[self];
   const char* broken = core::violated_invariant(raft);
-  if (broken == nullptr) broken = core::violated_log_invariant(raft);
+  if (broken == nullptr) broken = tests::violated_log_invariant(raft);
   if (broken == nullptr) broken = broken_since(known, raft, life);
   if (broken != nullptr) trace_.fault("member " + std::to_string(self.value()) + ": " + broken);
   const bool restarted = life != known.life;

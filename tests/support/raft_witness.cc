@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "raft/core/invariants.h"
+#include "tests/support/raft_log_rules.h"
 
 namespace keelson::tests {
 
@@ -32,7 +33,7 @@ void RaftWitness::sees(const core::Raft& raft) {
   Known& known = known_[self];
   const Index last = raft.log().last().index;
   if (last != known.last || raft.commit() != known.commit || raft.term() != known.term) {
-    if (const char* broken = core::violated_log_invariant(raft)) return complain(self, broken);
+    if (const char* broken = violated_log_invariant(raft)) return complain(self, broken);
   }
   check_steps(raft, known);
   const bool leads = raft.role() == core::Role::kLeader;

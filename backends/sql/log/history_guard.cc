@@ -340,7 +340,10 @@ void HistoryGuard::report(const Plan& plan) {
   if (!plan.changes_record) return;
   const BumpDecision& decision = plan.decision;
   const ServerRecord& record = decision.record;
-  if (decision.bumps()) bumps_.add();
+  if (decision.bumps()) {
+    has_bumped_ = true;
+    bumps_.add();
+  }
   switch (decision.verdict) {
     case BumpVerdict::kAwaitWitnesses:
       return;

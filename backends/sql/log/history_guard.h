@@ -20,6 +20,7 @@
 //   H3  While a loss is known, nothing may be appended.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -58,7 +59,7 @@ class HistoryGuard {
   // OK, or why nothing may be appended: a bump is due, and the database takes no writes.
   absl::Status append_error() const;
   // Whether this process has bumped the revision. Thread-safe.
-  bool has_bumped() const { return bumps_.value() != 0; }
+  bool has_bumped() const { return has_bumped_; }
 
   // Whether the record has other bumps than this instance's state.
   bool has_other_bumps(const ServerRecord& record) const {
@@ -156,6 +157,7 @@ class HistoryGuard {
   const Environment& env_;
   Progress& progress_;
   base::Counter& bumps_;
+  std::atomic<bool> has_bumped_{false};
   base::Gauge& last_bump_seconds_;
   Repeated warnings_;
 

@@ -2,8 +2,8 @@
 
 #include "api/base/bytes.h"
 #include "api/base/check.h"
-#include "api/model/key_value.h"
 #include "api/model/key_row.h"
+#include "api/model/key_value.h"
 
 namespace keelson::sql {
 

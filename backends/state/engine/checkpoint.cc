@@ -6,12 +6,12 @@
 #include "api/base/check.h"
 #include "api/base/version.h"
 #include "api/base/wire.h"
+#include "api/model/key_row.h"
 #include "backends/contract/formats/auth_rows.h"
 #include "backends/contract/key_versions.h"
 #include "backends/state/engine/extensions.h"
 #include "backends/state/engine/rows.h"
 #include "backends/state/engine/tree_read.h"
-#include "api/model/key_row.h"
 
 namespace keelson::engine {
 
@@ -172,7 +172,8 @@ class Source final : public backends::CheckpointSource, public backends::KeyVers
     if (std::string state = tables_->conf_state(); !state.empty()) rows["confState"] = state;
     rows["consistent_index"] = base::be64(index_.value());
     if (finished_compact_ >= 0) rows["finishedCompactRev"] = model::revision_key(finished_compact_);
-    if (scheduled_compact_ >= 0) rows["scheduledCompactRev"] = model::revision_key(scheduled_compact_);
+    if (scheduled_compact_ >= 0)
+      rows["scheduledCompactRev"] = model::revision_key(scheduled_compact_);
     if (tables_->settings) encode(*tables_->settings, rows[std::string(kSettingsKey)]);
     rows["storageVersion"] = base::storage_version(tables_->cluster_version);
     rows["term"] = base::be64(term_.value());

@@ -6,14 +6,13 @@
 #include <optional>
 
 #include "absl/strings/ascii.h"
+#include "api/base/read_small_file.h"
 #include "api/base/status.h"
 #include "backends/transfer/objects/text.h"
-#include "api/base/read_small_file.h"
 
 namespace keelson::objects {
 
 namespace {
-
 
 // "profile a" of "[ profile  a ] # comment".
 std::string section_name(std::string_view line) {

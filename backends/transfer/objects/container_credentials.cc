@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "api/base/read_small_file.h"
 #include "api/base/status.h"
 #include "backends/transfer/objects/aws_config.h"
 #include "backends/transfer/objects/reply.h"
 #include "backends/transfer/objects/text.h"
 #include "backends/transfer/objects/url.h"
-#include "api/base/read_small_file.h"
 
 namespace keelson::objects {
 

@@ -8,10 +8,10 @@
 #include "api/base/check.h"
 #include "api/base/status.h"
 #include "api/base/wire.h"
+#include "api/model/key_row.h"
 #include "api/model/key_value.h"
 #include "backends/sql/tables/key_row.h"
 #include "cli/migrate/bump.h"
-#include "api/model/key_row.h"
 
 namespace keelson::migrate {
 

@@ -1,7 +1,7 @@
 #include "cli/migrate/kine/kine_table.h"
 
-#include <array>
 #include <algorithm>
+#include <array>
 
 #include "api/base/check.h"
 #include "api/base/status.h"

@@ -4,8 +4,8 @@
 
 #include <map>
 #include <mutex>
-#include <vector>
 #include <optional>
+#include <vector>
 
 #include "api/base/clock.h"
 #include "api/base/worker.h"

@@ -6,10 +6,10 @@
 
 #include "api/base/status.h"
 #include "api/model/key_range.h"
+#include "api/model/key_row.h"
 #include "api/proto/rpc.pb.h"
 #include "cli/migrate/bump.h"
 #include "cli/migrate/live/watch_answers.h"
-#include "api/model/key_row.h"
 
 namespace keelson::undo {
 namespace {

@@ -11,10 +11,10 @@
 #include <system_error>
 #include <utility>
 
-#include "shim/transport/client/http1_client.h"
-#include "shim/transport/io/io_loop.h"
 #include "api/base/status.h"
 #include "api/base/url.h"
+#include "shim/transport/client/http1_client.h"
+#include "shim/transport/io/io_loop.h"
 
 namespace keelson::transport {
 namespace {
@@ -40,7 +40,8 @@ void prepare_outbound(int descriptor) {
 absl::StatusOr<std::vector<SocketAddress>> unix_socket_address(const std::string& path) {
   SocketAddress address{.size = sizeof(sockaddr_un)};
   auto* local = reinterpret_cast<sockaddr_un*>(&address.bytes);
-  if (path.size() >= sizeof local->sun_path) return absl::UnavailableError("the socket path is too long");
+  if (path.size() >= sizeof local->sun_path)
+    return absl::UnavailableError("the socket path is too long");
   local->sun_family = AF_UNIX;
   path.copy(local->sun_path, path.size());
   return std::vector{address};

@@ -1,11 +1,11 @@
 #include "shim/transport/http/http_exchange.h"
 
+#include <boost/beast/http/status.hpp>
 #include <cctype>
 #include <utility>
-#include <boost/beast/http/status.hpp>
 
-#include "shim/transport/io/io_loop.h"
 #include "absl/time/time.h"
+#include "shim/transport/io/io_loop.h"
 
 namespace keelson::transport {
 
@@ -63,8 +63,8 @@ std::string_view reason_phrase(int status) {
 
 std::string http_date(base::WallTime time) {
   // The names are English, since the server never sets a locale.
-  return absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromUnixNanos(time.since_epoch.count()),
-                          absl::UTCTimeZone());
+  return absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT",
+                          absl::FromUnixNanos(time.since_epoch.count()), absl::UTCTimeZone());
 }
 
 }  // namespace keelson::transport

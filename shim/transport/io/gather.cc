@@ -43,15 +43,4 @@ const std::vector<iovec>& Gather::pieces() {
   return iovecs_;
 }
 
-void Gather::copy_rest(size_t skip, std::string& out) {
-  for (const iovec& piece : pieces()) {
-    if (skip >= piece.iov_len) {
-      skip -= piece.iov_len;
-      continue;
-    }
-    out.append(static_cast<const char*>(piece.iov_base) + skip, piece.iov_len - skip);
-    skip = 0;
-  }
-}
-
 }  // namespace keelson::transport

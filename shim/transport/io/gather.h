@@ -36,8 +36,6 @@ class Gather {
 
   // The pieces in order, valid until the next append or reset.
   const std::vector<iovec>& pieces();
-  // Everything after the first `skip` bytes, copied to the end of `out`.
-  void copy_rest(size_t skip, std::string& out);
 
  private:
   struct Piece {

@@ -95,7 +95,6 @@ class IoLoop {
   std::vector<Connection*> connections_;  // each knows its place
   size_t next_look_ = 0;                  // of make_room()
   std::vector<Connection*> dirty_, readable_, retired_;
-  std::vector<std::pair<int, EventTarget*>> unwatched_;
   size_t received_bytes_ = 0, sent_bytes_ = 0;
   bool draining_ = false;
   std::atomic<bool> stopping_{false};

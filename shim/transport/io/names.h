@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/base/threads.h"
 #include "api/base/socket_address.h"
+#include "api/base/threads.h"
 
 namespace keelson::transport {
 

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <utility>
 
-#include "shim/transport/io/reverse_lookup.h"
-#include "shim/transport/tls/host_names.h"
 #include "api/base/socket_address.h"
 #include "api/base/url.h"
+#include "shim/transport/io/reverse_lookup.h"
+#include "shim/transport/tls/host_names.h"
 
 namespace keelson::transport {
 
@@ -44,8 +44,8 @@ Places places_of(const X509* certificate) {
 // "" if it has none.
 std::string first_name_of(const base::SocketAddress& address) {
   char text[NI_MAXHOST] = "";
-  const int code = getnameinfo(reinterpret_cast<const sockaddr*>(&address.bytes), address.size, text,
-                               sizeof text, nullptr, 0, NI_NAMEREQD);
+  const int code = getnameinfo(reinterpret_cast<const sockaddr*>(&address.bytes), address.size,
+                               text, sizeof text, nullptr, 0, NI_NAMEREQD);
   return code == 0 ? text : "";
 }
 

@@ -65,7 +65,8 @@ bool name_matches(std::string_view pattern, std::string_view host) {
   const bool any_first = pattern.starts_with("*.");
   const std::string_view rest = any_first ? pattern.substr(2) : pattern;
   // What is no host name matches itself only.
-  if (!is_name(name) || !is_name(rest)) return !host.empty() && host != "." && base::equal_ignoring_case(pattern, host);
+  if (!is_name(name) || !is_name(rest))
+    return !host.empty() && host != "." && base::equal_ignoring_case(pattern, host);
   if (!any_first) return base::equal_ignoring_case(pattern, name);
   const size_t dot = name.find('.');
   return dot != name.npos && base::equal_ignoring_case(rest, name.substr(dot + 1));

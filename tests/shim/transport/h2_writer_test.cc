@@ -31,7 +31,8 @@ std::vector<Written> written(H2Writer& writer, Act&& act) {
   act();
   writer.end();
   std::string bytes;
-  gather.copy_rest(0, bytes);
+  for (const iovec& piece : gather.pieces())
+    bytes.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
   std::vector<Written> out;
   for (size_t at = 0; at < bytes.size(); at += h2::kHeadBytes + out.back().head.length) {
     const h2::FrameHead head = h2::read_head(bytes.data() + at);

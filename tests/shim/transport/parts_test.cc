@@ -229,11 +229,10 @@ TEST(Gather, CopiesSmallAndRefersToLarge) {
     gather.append("ef", 2);
     EXPECT_EQ(gather.total(), 5006u);
     EXPECT_EQ(gather.pieces().size(), copy_all ? 1u : 3u);
-    for (size_t skip : {0, 1, 4, 5, 5003, 5004, 5006}) {
-      std::string rest;
-      gather.copy_rest(skip, rest);
-      EXPECT_EQ(rest, ("abcd" + large + "ef").substr(skip));
-    }
+    std::string all;
+    for (const iovec& piece : gather.pieces())
+      all.append(static_cast<const char*>(piece.iov_base), piece.iov_len);
+    EXPECT_EQ(all, "abcd" + large + "ef");
   }
 }
 

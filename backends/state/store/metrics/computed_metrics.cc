@@ -76,10 +76,10 @@ void register_computed_metrics(const Environment& env, const MetricSources& from
   gauge("etcd_server_quota_backend_bytes",
         "The backend quota; without one, the database size at which writes will stop.",
         [from] { return from.store.status().db_size_quota; });
-  env.registry.computed(
-      "keelson_memory_data_bytes", "Memory used by the data, without the value cache.", false,
-      [from] { return static_cast<double>(from.slot.read()->required_bytes()); },
-      {base::Vital::kDataMemoryBytes});
+  env.registry.computed("keelson_memory_data_bytes",
+                        "Memory used by the data, without the value cache.", false,
+                        [from] { return static_cast<double>(from.slot.read()->required_bytes()); },
+                        {base::Vital::kDataMemoryBytes});
   gauge("keelson_value_cache_bytes", "Memory used by values that can be evicted.", [from] {
     const EngineSlot::Reading engine = from.slot.read();
     return std::max<int64_t>(0, engine->resident_bytes() - engine->required_bytes());

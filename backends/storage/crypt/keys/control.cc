@@ -52,7 +52,8 @@ template <class Response>
 void Control::run_async(base::Done<Response> done, std::function<Response()> work) {
   requests_.post([done = std::move(done), work = std::move(work)](base::JobStatus status) mutable {
     if (status == base::JobStatus::kRun) return std::move(done)(work());
-    std::move(done)(absl::UnavailableError("another encryption request is in progress; retry later"));
+    std::move(done)(
+        absl::UnavailableError("another encryption request is in progress; retry later"));
   });
 }
 

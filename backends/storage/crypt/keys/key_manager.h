@@ -15,11 +15,11 @@
 #include "api/base/metrics.h"
 #include "api/base/mutex.h"
 #include "api/base/threads.h"
+#include "api/base/waiter.h"
 #include "backends/storage/crypt/keys/keyring_store.h"
 #include "backends/storage/crypt/keys/keys.h"
 #include "backends/storage/crypt/keys/reconcile.h"
 #include "backends/storage/crypt/kms/kms_monitor.h"
-#include "api/base/waiter.h"
 
 namespace keelson::crypt {
 
