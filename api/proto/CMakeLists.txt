@@ -1,7 +1,7 @@
 # The wire contract as generated C++: messages in api_proto, gRPC stubs in api_grpc.
 file(GLOB protos CONFIGURE_DEPENDS *.proto)
 set(called rpc encryption backup diagnostics kms otlp)  # the files with services that Keelson calls
-set(test_only etcdserver membership raft raft_internal record)  # in api_proto_all
+set(test_only membership raft_internal)  # in api_proto_all
 find_program(KEELSON_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
 
 set(messages)
