@@ -113,7 +113,7 @@ class Router {
     }
     return [this](HttpRequest request, std::shared_ptr<base::HttpAnswer> response) {
       base::Metadata cors;
-      add_cors(std::string(base::header(request.headers, "origin")), cors);
+      add_cors(base::header(request.headers, "origin"), cors);
       return options_.gateway(std::move(request), std::move(cors), std::move(response));
     };
   }
@@ -159,7 +159,7 @@ class Router {
                     host_only(std::string(base::header(request.headers, "host"))));
   }
 
-  void add_cors(const std::string& origin, base::Metadata& headers) const {
+  void add_cors(std::string_view origin, base::Metadata& headers) const {
     std::string allowed;
     if (options_.cors.empty() || contains(options_.cors, "*")) {
       allowed = "*";

@@ -8,7 +8,6 @@
 #include "api/model/key_range.h"
 #include "api/model/key_row.h"
 #include "api/proto/rpc.pb.h"
-#include "cli/migrate/bump.h"
 #include "cli/migrate/live/watch_answers.h"
 
 namespace keelson::undo {

@@ -15,7 +15,6 @@ namespace {
 
 constexpr size_t kChunkBytes = size_t{64} << 10;
 constexpr size_t kEncryptedChunkBytes = kChunkBytes + kGcmNonceBytes + kTagBytes;
-
 }  // namespace
 
 EncryptedTempFile::EncryptedTempFile(std::unique_ptr<base::File> file)
