@@ -13,6 +13,9 @@
 #include "api/base/status.h"
 #include "api/base/url.h"
 
+#undef DELETE  // of <arpa/nameser.h>. Sources that are merged with this one use
+               // mvccpb::Event::DELETE.
+
 namespace keelson::discovery {
 
 namespace {

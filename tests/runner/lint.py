@@ -17,7 +17,8 @@ FOLDER = ROOT / "build" / "lint"
 GO = ". compat/tools/go-env && cd compat && "
 GO_MODULES = ("compat", "compat/examples/controller")
 FILL_CACHES = steps.Step("running the linters", "python3 tests/runner/lint.py")
-MOST_IN_A_UNIT = 48  # sources that clang-tidy reads at once; more need memory and are shared out worse
+# Sources that clang-tidy reads at once, in 2.5 GB. The headers of a unit cost as much as 60 of them.
+MOST_IN_A_UNIT = 170
 
 
 def _run(command: str) -> str:

@@ -16,6 +16,7 @@ _NAMES = re.compile(
     r"|^using (\w+) ="
     r"|^(?:TEST|TEST_F|TEST_P|INSTANTIATE_TEST_SUITE_P)\((\w+,\s*\w+)"
     r"|^(?!return|using|namespace|template)[A-Za-z_][\w:<>,*& ]*?[ *&](\w+)(?:\(| =|\[|\{|;)", re.MULTILINE)
+_NAMESPACE = re.compile(r"^namespace ([\w:]+) \{", re.MULTILINE)
 _UNITY_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 
 
@@ -28,6 +29,17 @@ def _flags(entry: dict[str, str]) -> tuple[str, list[str]]:
         elif word == "-isystem":
             flags.append(f"-isystem{following}")
     return entry["file"], flags
+
+
+def _defined_names(text: str) -> set[str]:
+    """In each of the source's namespaces, except for macros and main(), which have none."""
+    namespaces = _NAMESPACE.findall(text) or [""]
+    names = set[str]()
+    for macro, *others in _NAMES.findall(text):
+        name = macro or "".join(others)
+        is_global = bool(macro) or name == "main"
+        names.update([name] if is_global else (f"{namespace}::{name}" for namespace in namespaces))
+    return names
 
 
 class Units:
@@ -51,8 +63,7 @@ class Units:
         """These sources in groups of at most `most` without a name in common; neighbours stay together."""
         groups: list[tuple[list[str], set[str]]] = []
         for source in sources:
-            found = _NAMES.findall((self.root / source).read_text())
-            names = {name for match in found for name in match if name}
+            names = _defined_names((self.root / source).read_text())
             for members, taken in groups:
                 if len(members) < most and not taken & names:
                     members.append(source)

@@ -105,7 +105,7 @@ Sum suffer_all(uint64_t first, uint64_t count) {
   while (running > 0) reap();
   close(ends[1]);
   Sum all, one;
-  while (read(ends[0], &one, sizeof one) == sizeof one) all.add(one);
+  while (::read(ends[0], &one, sizeof one) == sizeof one) all.add(one);
   close(ends[0]);
   return all;
 }

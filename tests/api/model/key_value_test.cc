@@ -24,7 +24,7 @@ TEST(KeyValue, IsReadFromARecordsBytes) {
 TEST(KeyValue, IsWrittenAsARecordsBytes) {
   Record* record = Record::make({"key", "value", 3, 7, 4, 99});
   std::string bytes;
-  encode({"key", "value", 3, 7, 4, 99}, bytes);
+  encode(KeyValue{"key", "value", 3, 7, 4, 99}, bytes);
   EXPECT_EQ(bytes, record->key_value());
   record->unref();
 }

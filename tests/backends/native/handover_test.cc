@@ -22,7 +22,7 @@ using std::chrono::seconds;
 enum class Disk : uint8_t { kWell, kSlow, kStalled };
 
 // Member 0 leads when the faults begin. A link is named by the member that it leaves out.
-struct Faults {
+struct HandoverFaults {
   std::array<Disk, 3> disks{};
   std::array<bool, 3> frozen{};
   std::array<bool, 3> link_down{};
@@ -30,8 +30,8 @@ struct Faults {
   bool pre_vote = true;
 
   static constexpr int kCombinations = 27 * 8 * 8;
-  static Faults number(int n) {
-    Faults out;
+  static HandoverFaults number(int n) {
+    HandoverFaults out;
     for (Disk& disk : out.disks) disk = static_cast<Disk>(std::exchange(n, n / 3) % 3);
     for (bool& each : out.frozen) each = std::exchange(n, n / 2) % 2 == 1;
     for (bool& each : out.link_down) each = std::exchange(n, n / 2) % 2 == 1;
@@ -76,7 +76,7 @@ class FaultyCluster final : public NativeCluster {
   static constexpr base::Duration kLength = seconds(40);
 
   // `older`: the followers run no trial elections.
-  Service suffer(const Faults& faults, bool older) {
+  Service suffer(const HandoverFaults& faults, bool older) {
     // The segments bound the entries that wait for a stalled disk. Where only this leader can
     // serve, the end of that room would end the writes too, with or without a handover.
     if (older || !faults.followers_suffice()) segment_bytes_ = 256 << 10;
@@ -118,7 +118,7 @@ class FaultyCluster final : public NativeCluster {
   void TestBody() override {}
   Member& member(int i) { return *members_[numbers_[i]]; }
 
-  void strike(const Faults& faults, int i, bool older) {
+  void strike(const HandoverFaults& faults, int i, bool older) {
     member(i).paused = faults.frozen[i];
     if (faults.link_down[i])
       network_.cut_link(id(numbers_[(i + 1) % 3]), id(numbers_[(i + 2) % 3]));
@@ -164,7 +164,7 @@ class FaultyCluster final : public NativeCluster {
   base::MonotonicTime read_at_, written_at_;
 };
 
-void check_combination(const Faults& faults, bool older) {
+void check_combination(const HandoverFaults& faults, bool older) {
   if (faults.is_redundant()) return;
   SCOPED_TRACE(faults.text() + (older ? "older followers" : ""));
   const Service service = FaultyCluster().suffer(faults, older);
@@ -205,8 +205,8 @@ void check_combination(const Faults& faults, bool older) {
 
 // The sanitizers take a sample.
 void check_all_combinations(bool older) {
-  for (int n = 0; n < Faults::kCombinations; n += kSanitized ? 13 : 1)
-    check_combination(Faults::number(n), older);
+  for (int n = 0; n < HandoverFaults::kCombinations; n += kSanitized ? 13 : 1)
+    check_combination(HandoverFaults::number(n), older);
 }
 
 TEST(Handover, NeverEndsAServiceAndComesWheneverItRestoresWrites) {

@@ -11,9 +11,9 @@
 namespace keelson::rpc {
 namespace {
 
-class FakeCall : public transport::Call {
+class FakeWatchCall : public transport::Call {
  public:
-  explicit FakeCall(transport::Metadata metadata) : metadata_(std::move(metadata)) {}
+  explicit FakeWatchCall(transport::Metadata metadata) : metadata_(std::move(metadata)) {}
   const transport::Metadata& metadata() const override { return metadata_; }
   const transport::Peer& peer() const override { return peer_; }
   std::optional<base::MonotonicTime> deadline() const override { return std::nullopt; }
@@ -47,11 +47,11 @@ class WatchServiceTest : public watch::HubTest {
     EXPECT_TRUE(methods.methods()[0].client_streaming && methods.methods()[0].server_streaming);
   }
   struct Stream {
-    std::shared_ptr<FakeCall> call;
+    std::shared_ptr<FakeWatchCall> call;
     std::unique_ptr<transport::StreamHandler> handler;
   };
   Stream start(transport::Metadata metadata = {}) {
-    auto call = std::make_shared<FakeCall>(std::move(metadata));
+    auto call = std::make_shared<FakeWatchCall>(std::move(metadata));
     return {call, methods.methods()[0].open(call)};
   }
   void ask(Stream& stream, const etcdserverpb::WatchRequest& request) {
