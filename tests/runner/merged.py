@@ -15,7 +15,8 @@ _NAMES = re.compile(
     r"|^(?:struct|class|union|enum(?: class)?) (\w+)"
     r"|^using (\w+) ="
     r"|^(?:TEST|TEST_F|TEST_P|INSTANTIATE_TEST_SUITE_P)\((\w+,\s*\w+)"
-    r"|^(?!return|using|namespace|template)[A-Za-z_][\w:<>,*& ]*?[ *&](\w+)(?:\(| =|\[|\{|;)", re.MULTILINE)
+    r"|^(?:\[\[.*\]\] )?(?!return|using|namespace|template)[A-Za-z_][\w:<>,*& ]*?[ *&](\w+)(?:\(| =|\[|\{|;)",
+    re.MULTILINE)
 _NAMESPACE = re.compile(r"^namespace ([\w:]+) \{", re.MULTILINE)
 _UNITY_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 

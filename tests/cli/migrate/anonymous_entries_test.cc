@@ -13,7 +13,7 @@ class ProtectedCopy : public testing::Test {
  protected:
   ProtectedCopy() {
     using Kind = model::AuthRequest::Kind;
-    Life life(1);
+    StoreLife life(1);
     life.steps(20);
     life.driver.apply(model::AuthRequest{Kind::kUserAdd, "\n\4root"});
     life.driver.apply(model::AuthRequest{Kind::kUserGrantRole, "\n\4root\22\4root"});
@@ -34,7 +34,7 @@ class ProtectedCopy : public testing::Test {
 TEST_F(ProtectedCopy, InSqlAppliesNoAnonymousWrite) {
   ASSERT_EQ(shop_.migrate("snapshot:a", "sqlite:b"), "");
   const Revision copied = shop_.report.destination.revision;
-  Life anonymous(2);
+  StoreLife anonymous(2);
   anonymous.steps(20);
   ASSERT_GT(anonymous.driver.engine.revision(), 1);
   SqliteKeeper(shop_, "b").keep(anonymous, 5, false);

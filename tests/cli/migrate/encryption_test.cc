@@ -160,7 +160,7 @@ TEST_F(Sealed, ADataDirectoryIsReadWithItsKeysAndStaysAsItIs) {
 
 TEST_F(Sealed, ASnapshotOpensByTheConfigurationAlone) {
   configure("enc", 'a');
-  Life life(run_seed());
+  StoreLife life(run_seed());
   life.steps(200);
   save_snapshot(shop_, life.driver.engine, "plain");
   ASSERT_EQ(shop_.migrate("snapshot:plain", "native:n"), "");

@@ -60,7 +60,7 @@ class Failures : public testing::Test {
   }
 
   Workshop shop_;
-  Life life_{run_seed()};
+  StoreLife life_{run_seed()};
   migrate::Fingerprint wanted_;
 };
 

@@ -15,7 +15,7 @@ class KineOrigins : public testing::Test {
  protected:
   KineOrigins() {
     // kine's own file, made by moving an empty store there.
-    Life life(1);
+    StoreLife life(1);
     save_snapshot(shop_, life.driver.engine, "a");
     EXPECT_EQ(shop_.migrate("snapshot:a", "kine-sqlite:k"), "");
     file_ = shop_.open(shop_.path("k"));

@@ -160,7 +160,7 @@ class Kine : public testing::Test {
 TEST_F(Kine, RandomHistoriesGoThereAndBack) {
   const uint64_t seed = run_seed();
   for (int round = 0; round < 6; ++round) {
-    Life life(seed + static_cast<uint64_t>(round));
+    StoreLife life(seed + static_cast<uint64_t>(round));
     life.only_single_changes = round % 2 == 0;
     life.steps(20 + life.below(800));
     save_snapshot(shop_, life.driver.engine, "a");

@@ -27,7 +27,7 @@ class LargeStore : public testing::Test {
   }
 
   Workshop shop_;
-  Life life_{1, true};
+  StoreLife life_{1, true};
   migrate::Options options_;
 };
 

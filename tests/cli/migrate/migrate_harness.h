@@ -59,9 +59,9 @@ struct Workshop : Machine {
 
 // A random life of a store, with tombstones, leases, transactions and compactions, told to whoever
 // wants to keep it.
-class Life {
+class StoreLife {
  public:
-  explicit Life(uint64_t seed, bool leaderless = false)
+  explicit StoreLife(uint64_t seed, bool leaderless = false)
       : driver(engine::EngineOptions{.leaderless = leaderless}), random_(seed) {}
 
   uint64_t below(uint64_t n) { return random_() % n; }
@@ -164,7 +164,7 @@ class SqliteKeeper {
     session_ = file_->connect({}).value();
     EXPECT_OK(sql::prepare_schema(*session_, *shop.random));
   }
-  void keep(const Life& life, size_t at_once, bool checkpoint) {
+  void keep(const StoreLife& life, size_t at_once, bool checkpoint) {
     while (kept_ < life.log.size()) {
       std::string commands;
       int64_t entries = 0;

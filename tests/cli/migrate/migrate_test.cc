@@ -50,7 +50,7 @@ class Migrate : public testing::Test {
 
 TEST_F(Migrate, ASnapshotGoesThroughSqliteAndBack) {
   for (int round = 0; round < 4; ++round) {
-    Life life(run_seed());
+    StoreLife life(run_seed());
     life.steps(50 + life.below(1500));
     save_snapshot(shop_, life.driver.engine, "a");
     const migrate::Fingerprint wanted = of_engine(shop_, life.driver.engine);
@@ -68,7 +68,7 @@ TEST_F(Migrate, ASnapshotGoesThroughSqliteAndBack) {
 
 TEST_F(Migrate, TheLogBehindTheTablesComesAlong) {
   for (const bool checkpoints : {false, true}) {
-    Life life(run_seed(), true);
+    StoreLife life(run_seed(), true);
     const std::string name = checkpoints ? "with" : "without";
     {
       SqliteKeeper keeper(shop_, name);
@@ -84,7 +84,7 @@ TEST_F(Migrate, TheLogBehindTheTablesComesAlong) {
 }
 
 TEST_F(Migrate, ADataDirectoryIsMadeAndRead) {
-  Life life(run_seed());
+  StoreLife life(run_seed());
   life.steps(50 + life.below(1500));
   save_snapshot(shop_, life.driver.engine, "a");
   const migrate::Fingerprint wanted = of_engine(shop_, life.driver.engine);
@@ -97,7 +97,7 @@ TEST_F(Migrate, ADataDirectoryIsMadeAndRead) {
 
 // A server with --wal-dir left a directory that could not be read.
 TEST_F(Migrate, ALogThatLiesElsewhereIsRead) {
-  Life life(run_seed());
+  StoreLife life(run_seed());
   life.steps(50);
   save_snapshot(shop_, life.driver.engine, "a");
   ASSERT_EQ(shop_.migrate("snapshot:a", "native:n"), "");
@@ -112,7 +112,7 @@ TEST_F(Migrate, ALogThatLiesElsewhereIsRead) {
 
 // The directory is one that the native log starts on; what it appends afterwards comes along too.
 TEST_F(Migrate, AMadeDirectoryStartsAndGoesOn) {
-  Life life(run_seed());
+  StoreLife life(run_seed());
   life.steps(200);
   save_snapshot(shop_, life.driver.engine, "a");
   EXPECT_EQ(shop_.migrate("snapshot:a", "native:n"), "");
@@ -142,7 +142,7 @@ TEST_F(Migrate, AMadeDirectoryStartsAndGoesOn) {
 }
 
 TEST_F(Migrate, AnEmptyStoreIsAStoreToo) {
-  Life life(1);
+  StoreLife life(1);
   save_snapshot(shop_, life.driver.engine, "a");
   EXPECT_EQ(shop_.migrate("snapshot:a", "sqlite:b"), "");
   EXPECT_EQ(shop_.report.destination.revision, 1);
@@ -151,7 +151,7 @@ TEST_F(Migrate, AnEmptyStoreIsAStoreToo) {
 }
 
 TEST_F(Migrate, RevisionsAreBumpedWhenAsked) {
-  Life life(run_seed());
+  StoreLife life(run_seed());
   life.steps(300);
   save_snapshot(shop_, life.driver.engine, "a");
   const Revision before = life.driver.engine.revision();
