@@ -11,7 +11,7 @@ namespace {
 
 using backends::AppendFailure;
 using model::Error;
-using Kind = model::MembershipChange::Kind;
+using ChangeKind = model::MembershipChange::Kind;
 
 TEST_F(NativeCluster, EveryMemberTakesProposalsAndAllHaveThem) {
   start_all(3);
@@ -290,7 +290,7 @@ TEST_F(NativeCluster, ASoleVoterWithAFullDiskKeepsServingReads) {
 // Unlike the only member, it saves on the WAL's thread, and so learns of the full disk later.
 TEST_F(NativeCluster, ASoleVoterWithALearnerAndAFullDiskKeepsServingReads) {
   Member& member = start(1, options(1, 0));
-  ASSERT_TRUE(change(1, 1, {Kind::kAddLearner, MemberId(2), url(2), "", {}}));
+  ASSERT_TRUE(change(1, 1, {ChangeKind::kAddLearner, MemberId(2), url(2), "", {}}));
   native::NativeOptions joining = options(2, 0);
   joining.joins = backends::Identity{member.log->identity().cluster, MemberId(2)};
   start(2, joining);
@@ -367,13 +367,15 @@ TEST_F(NativeCluster, AClusterGrowsFromOneAndShrinksToAnother) {
   const backends::Identity first = members_[1]->log->identity();
   for (int i = 2; i <= 3; ++i) {
     const MemberId member(static_cast<uint64_t>(i));
-    ASSERT_TRUE(change(1, static_cast<uint64_t>(i), {Kind::kAddLearner, member, url(i), "", {}}));
+    ASSERT_TRUE(
+        change(1, static_cast<uint64_t>(i), {ChangeKind::kAddLearner, member, url(i), "", {}}));
     EXPECT_FALSE(members_[1]->log->sole_writer());
     native::NativeOptions joining = options(i, 0);
     joining.joins = backends::Identity{first.cluster, member};
     start(i, joining);
     ASSERT_TRUE(run_until([&] { return equal(); }));
-    ASSERT_TRUE(change(1, 10 + static_cast<uint64_t>(i), {Kind::kPromote, member, {}, "", {}}));
+    ASSERT_TRUE(
+        change(1, 10 + static_cast<uint64_t>(i), {ChangeKind::kPromote, member, {}, "", {}}));
   }
   std::optional<Error> moved;
   members_[1]->log->move_leadership(MemberId(3), [&](Error error) { moved = error; });
@@ -382,13 +384,13 @@ TEST_F(NativeCluster, AClusterGrowsFromOneAndShrinksToAnother) {
   ASSERT_TRUE(run_until([&] { return leader() == 3; }));
   ASSERT_TRUE(propose(1, 20, "by another"));
   for (int i = 1; i <= 2; ++i) {
-    ASSERT_TRUE(change(3, 30 + static_cast<uint64_t>(i), {Kind::kRemove, id(i), {}, "", {}}));
+    ASSERT_TRUE(change(3, 30 + static_cast<uint64_t>(i), {ChangeKind::kRemove, id(i), {}, "", {}}));
     EXPECT_TRUE(run_until([&] { return ends_.size() == static_cast<size_t>(i); }));
     EXPECT_THAT(ends_.back(), testing::HasSubstr("permanently removed"));
     members_[i]->log.reset();
   }
   ASSERT_TRUE(run_until([&] { return members_[3]->log->sole_writer(); }));
-  EXPECT_FALSE(change(3, 39, {Kind::kRemove, id(3), {}, "", {}}));
+  EXPECT_FALSE(change(3, 39, {ChangeKind::kRemove, id(3), {}, "", {}}));
   ASSERT_TRUE(propose(3, 40, "alone again"));
   const History before = members_[3]->listener->history();
   crash(3);
